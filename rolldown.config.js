@@ -11,7 +11,7 @@ const ENTRIES = [
   // What tests and benchmarks use in processes of their own.
   'agent/index', 'aggregator/commit', 'artifact/registry', 'state/index', 'aggregator/intake', 'journal/index',
   'journal/process', 'launch/pipes', 'ledger/index', 'ledger/ledger', 'ledger/lockdb', 'daemon/spawn',
-  'indexer/index', 'transport/index', 'ui/model/core-frame', 'wire/index',
+  'indexer/index', 's3/index', 'transport/index', 'ui/model/core-frame', 'wire/index',
   'agent/limits', 'base/limits', 'daemon/limits', 'indexer/limits', 'state/limits',
 ]
 // Segments use a few functions of hyparquet, which as packages would load a dozen modules.

@@ -5,13 +5,14 @@
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { readStatus } from './backend/local.ts'
-import { ledgerPath } from './ledger/run-paths.ts'
+import { hasLedger } from './ledger/bucket-head.ts'
+import { fetchMediaOf, refreshRun } from './ledger/fetcher.ts'
 import { callerProject } from './reader/artifacts/open.ts'
 import { Artifacts } from './reader/artifacts/reader.ts'
 import { lookAt, type ShownStatus } from './reader/live-status.ts'
 import { findRun, listRuns, noRuns, type FoundRun } from './reader/find-run.ts'
 import { limitOf, queryEntries, type RunQuery } from './reader/core-run-query.ts'
-import { readEdits } from './reader/edits.ts'
+import { readEdits } from './query/edits.ts'
 import { changeRun } from './reader/manage.ts'
 import { missingAssets } from './reader/missing-assets.ts'
 import { listEntriesSync } from './reader/run-entries.ts'
@@ -223,10 +224,11 @@ export class RunReader {
    */
   get status(): ShownStatus {
     const found = { run: this.id, dir: this.dir }
+    refreshRun(this.dir)
     const written = readStatus(this.dir)
     const isWhole = written !== null && written.metricCount <= written.metrics.length
     // A run that has just begun has neither.
-    if (isWhole || !existsSync(ledgerPath(this.dir))) return lookAt(found, written)
+    if (isWhole || !hasLedger(this.dir)) return lookAt(found, written)
     const read = new LedgerStatus(this.dir).read()
     return lookAt(found, written === null ? read : { ...written, metrics: read.metrics })
   }
@@ -300,6 +302,7 @@ export class RunReader {
     const { count = 0, newest = [] } = this.status.assets ?? {}
     const all = count <= ASSETS_SHOWN_MAX ? newest
       : [...eachOf(this.dir, assetsIn)].map(({ n: _n, time: _time, metadata: _metadata, ...one }) => one)
+    fetchMediaOf(this.dir, all)
     return all.map((asset) => {
       const path = join(dirname(this.dir), '.assets', asset.sha256 ?? '')
       return { ...asset, path: asset.sha256 !== null && existsSync(path) ? path : null }

@@ -93,7 +93,8 @@ export class Aggregator {
   private fenced = false
   private readonly onTerm = (): void => {
     this.committer.flush()
-    this.stop(0)
+    if (this.won.uploader === null) this.stop(0)
+    else void this.won.uploader.flush().then(() => this.stop(0))
   }
   private readonly onDeath = (error: Error): void =>
     this.diary(`fatal error: ${error.stack ?? error.message}`)
@@ -130,11 +131,13 @@ export class Aggregator {
       domains: this.backends.flatMap(({ domain }) => domain ?? []),
       commit: (body) => new Promise((resolve) =>
         this.committer.push({ type: 'note', kind: 'session', body, at: this.clock() }, resolve)),
+      elsewhere: won.uploader?.claim,
       waiting: (holder) => options.tell({ waiting: holder }),
       unsure: (why) => this.guard.changed(why, this.diary, this.outboxes),
     }, last)
     this.statusWriter = new StatusWriter({
       state, backends: this.backends, clock: this.clock, context: () => this.statusContext(),
+      shown: (status) => won.uploader?.withBacklog(status) ?? status,
       health: (now) => this.parts.diagnosis?.health(now) ?? state.health(now),
     })
     this.runEvents = new RunEvents({
@@ -157,7 +160,12 @@ export class Aggregator {
   private async life(): Promise<number> {
     const { adopt, key, usual, tell } = this.options
     const isOver = adopt && this.session.state === 'ended'
-    if (!isOver) await this.session.claim(key ?? usual.key)
+    const { uploader, ledger } = this.won
+    if (!isOver) {
+      await uploader?.verify()
+      await this.session.claim(key ?? usual.key)
+      if (ledger !== null) await uploader?.take(ledger)
+    }
     if (isOver || !this.openDirectory()) {
       tell({ taken: true })
       return 0
@@ -166,6 +174,10 @@ export class Aggregator {
     await this.listen()
     await this.session.start()
     this.announce()
+    uploader?.follow({
+      ledger: this.ledger, status: () => this.statusWriter.current(), changed: () => this.noticed(),
+      report: this.diary,
+    })
     if (!this.options.closing) this.outboxes.preflight(this.session.last.project)
     return this.untilOver()
   }
@@ -200,7 +212,8 @@ export class Aggregator {
     })
     this.parts = new Parts(this.options, {
       run, dir, meeting, term: fence.term, state, clock, report, committer, session,
-      deliveryNotices: () => this.outboxes.notices,
+      deliveryNotices: () => [...this.outboxes.notices, ...this.won.uploader?.notices ?? []],
+      uploader: this.won.uploader, status: () => this.statusWriter.current(),
     })
     if (aside !== null) {
       report(`moved the unreadable ledger to ${aside.file}: ${aside.why}; starting a new ledger`)
@@ -313,7 +326,7 @@ export class Aggregator {
 
   private applied(...entry: Parameters<State['apply']>): void {
     this.state.apply(...entry)
-    this.parts.applied(entry[0])
+    this.parts.applied(...entry)
     this.statusWriter.changed()
     const kind = entry[0].type === 'note' ? entry[0].kind : null
     if (entry[0].type === 'batch') this.recordsSinceTick += entry[0].lastSeq - entry[0].firstSeq + 1
@@ -516,6 +529,7 @@ export class Aggregator {
     const ended = this.session.state === 'ended'
     this.outboxes?.close()
     this.won.lockServers?.close()
+    this.won.uploader?.close()
     this.parts?.close()
     this.replayReporter.clear()
     if (!this.fenced && this.intake !== undefined) this.writeStatus(true, ended)

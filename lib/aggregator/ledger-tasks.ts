@@ -7,6 +7,7 @@ import { monotonicMs, sleep } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { printable } from '../base/printable.ts'
 import type { Notice } from '../journal/notices.ts'
+import { NotFetched, whenFetched } from '../ledger/fetcher.ts'
 import { nextRewind, noteOf, resolveRewind } from '../query/rewind/index.ts'
 import { summarize } from '../query/summaries.ts'
 import { NO_CUT } from '../state/rewinds/cuts.ts'
@@ -40,6 +41,8 @@ export class LedgerTask<Kind extends keyof Notes = keyof Notes> implements Part 
   #reading: Promise<void> | null = null
   #restUntil = 0
   #isClosed = false
+  /** Until then it waits for a bucket that is unavailable, by the monotonic clock. */
+  #deadline = Infinity
 
   constructor(options: TaskOptions, task: Task<Kind>) {
     this.#options = options
@@ -53,6 +56,7 @@ export class LedgerTask<Kind extends keyof Notes = keyof Notes> implements Part 
 
   /** At the end of the run: the final status must have the final values. */
   async finish(): Promise<void> {
+    this.#deadline = 0
     await this.#reading
     this.#start()
     await this.#reading
@@ -84,7 +88,12 @@ export class LedgerTask<Kind extends keyof Notes = keyof Notes> implements Part 
   }
 
   async #readAll(): Promise<void> {
-    for (let left = this.#task.due(); left > 0 && this.#task.due() > 0; left--) await this.#read()
+    for (let left = this.#task.due(); left > 0 && this.#task.due() > 0; left--) {
+      await whenFetched(
+        () => this.#read(),
+        () => !this.#isClosed && monotonicMs() < this.#deadline,
+      )
+    }
   }
 
   async #read(): Promise<void> {
@@ -127,7 +136,7 @@ export function rewinder(options: TaskOptions, notices: Notice[]): LedgerTask {
       if (rewind.resolved?.cut.line === undefined) tell(`rewind:${body.instance}:${body.seq}`, body.cut.line)
       return body
     } catch (error) {
-      if (rewind.resolved !== null) throw error
+      if (rewind.resolved !== null || error instanceof NotFetched) throw error
       tell(
         'rewind',
         `cannot rewind the run: ${messageOf(error)}. The discarded steps stay until a retry succeeds.`,

@@ -4,8 +4,12 @@ import { join } from 'node:path'
 import { keysOf, loadDrivers, readChosen, writeChosen, type Drivers } from '../backend/index.ts'
 import { createRunDirectory, readEndpoint, readStatus } from '../backend/local.ts'
 import { ledgerPath } from '../ledger/run-paths.ts'
+import { isBucketRun } from '../base/bucket-dir.ts'
+import { refuseBucketMount } from '../base/bucket-mounts.ts'
 import { wallMs } from '../base/clock.ts'
+import type { Uploader } from '../bucket/index.ts'
 import type { Keys } from '../config/keys.ts'
+import { isBucketView } from '../ledger/bucket-head.ts'
 import { openLedger, type Ledger } from '../ledger/index.ts'
 import { LATE_RUNS_MAX } from './limits.ts'
 import { tryLock, type LockDb } from '../ledger/lockdb.ts'
@@ -76,6 +80,7 @@ export function winRun(o: WinOptions): Won | null {
   const there = known !== null && known.run === run ? known.dir : join(o.parent, run)
   const dir = o.runDir ?? there
   if (dir !== there) moveMeeting(o.lockDir, meeting, { run, dir })
+  refuseBucketMount(dir)
   mustBeComplete(dir)
   const found = { run, dir, meeting, election, apart: o.apart === true, gap: gapIn(dir, readStatus(dir)) }
   if (!existsSync(ledgerPath(dir))) {
@@ -153,20 +158,31 @@ function candidates({ parent, begunAt }: Pick<WinOptions, 'parent' | 'begunAt'>)
   }
 }
 
-export interface Loaded { keys: Keys; drivers: Drivers }
+export interface Loaded { keys: Keys; drivers: Drivers; names: string[] }
 
 /** The code of its backends and what they log in with: of those that it began with, and of new ones. */
-export async function loadFor({ backends, keys }: AggregatorOptions, { ledger }: Won): Promise<Loaded> {
+export async function loadFor({ backends, keys }: AggregatorOptions, { ledger, dir }: Won): Promise<Loaded> {
   const names = [...Object.keys(readChosen(ledger?.meta() ?? {})), ...backends]
-  return { keys: await keys(keysOf(names)), drivers: await loadDrivers(names) }
+  if (isBucketRun(dir)) names.push('bucket')
+  return { names, keys: await keys(keysOf(names)), drivers: await loadDrivers(names) }
 }
 
-/** With what else guards its key. */
-export interface Served extends Won { lockServers: Etcd | null }
+/** With what else guards its key, and with the uploader of a run in a bucket. */
+export interface Served extends Won { lockServers: Etcd | null; uploader: Uploader | null }
 
 export async function winServed(options: AggregatorOptions): Promise<Served | null> {
+  const { runDir, run, parent, adopt, supervised } = options
+  const named = runDir ?? (run === null ? null : join(parent, run))
+  if (named !== null && !adopt && isBucketView(named)) {
+    await (await import('../bucket/index.ts')).restoreLedger(named)
+  }
   const won = winRun(options)
-  return won && { ...won, lockServers: await options.lockServers(won.ledger?.meta()['lockServers'] ?? '') }
+  if (won === null) return null
+  const bucket = isBucketRun(won.dir) ? await import('../bucket/index.ts') : null
+  return {
+    ...won, lockServers: await options.lockServers(won.ledger?.meta()['lockServers'] ?? ''),
+    uploader: bucket && new bucket.Uploader(won.dir, supervised),
+  }
 }
 
 /** Makes the run directory with its ledger; only the head ever does. */

@@ -2,13 +2,14 @@
 import type { Notice } from '../journal/notices.ts'
 import type { Entry } from '../ledger/index.ts'
 import type { RunStatus } from '../record/run-status.ts'
+import type { Batch } from '../wire/index.ts'
 
 /** Every member is optional. The aggregator calls each one on all parts, in the order of `Parts`. */
 export interface Part {
   /** Lines for the job's stderr. */
   readonly notices?: readonly Notice[]
   /** An entry is durable, and has been applied to the state. */
-  applied?(entry: Entry): void
+  applied?(entry: Entry, batch?: Batch): void
   /**
    * Called several times a second, but not while the ledger cannot be written or a fork is being copied.
    *
@@ -22,7 +23,7 @@ export interface Part {
   finish?(): Promise<void>
   /** Backends have the final status, and the end of the run is about to be committed. */
   beforeEnd?(): Promise<void> | void
-  /** @param ms What remains of the exit timeout. */
+  /** @param ms What remains of the exit timeout for this part and the later ones. */
   afterEnd?(ms: number): Promise<void>
   /** The process exits, whether or not the run has ended. */
   close?(): void

@@ -1,11 +1,14 @@
 /** Creates the optional parts of an aggregator, and passes its events to all of them. */
+import { monotonicMs } from '../base/clock.ts'
 import { printable } from '../base/printable.ts'
+import type { Uploader } from '../bucket/index.ts'
 import { IndexSchedule } from '../indexer/schedule.ts'
 import { noticesPath, type Notice } from '../journal/notices.ts'
 import type { Entry } from '../ledger/index.ts'
 import { gapsOf } from '../query/status/gaps.ts'
 import { findingsOf } from '../query/status/status.ts'
 import type { RunStatus } from '../record/run-status.ts'
+import type { Batch } from '../wire/index.ts'
 import { Announcer } from './announcer.ts'
 import { Diagnosis } from './diagnosis.ts'
 import { Forking } from './forking.ts'
@@ -20,6 +23,8 @@ export interface PartsContext extends Omit<VersionsOptions, 'endMs'> {
   term: number
   /** The backends' problems. */
   deliveryNotices: () => readonly Notice[]
+  uploader: Uploader | null
+  status: () => RunStatus
 }
 
 export class Parts {
@@ -35,7 +40,7 @@ export class Parts {
   #announcer: Announcer | undefined
 
   constructor(options: AggregatorOptions, context: PartsContext) {
-    const { run, dir, state, clock, committer, report } = context
+    const { run, dir, state, clock, committer, report, uploader } = context
     const { diagnosis = true, onHang = 'report', endMs } = options
     const history: Notice[] = []
     this.#context = context
@@ -55,7 +60,12 @@ export class Parts {
       redactions(),
       summarizer(context),
       this.versions,
+      // The bucket gets the end of the run before the last pass of the indexer, and its files after it.
+      uploader
+        ? { applied: (...entry) => uploader.applied(...entry), afterEnd: (ms) => uploader.flush(ms) }
+        : {},
       indexing(options, context),
+      uploader ? { afterEnd: (ms) => uploader.finish(ms) } : {},
       this.#announcing(options),
     ]
   }
@@ -74,8 +84,8 @@ export class Parts {
     this.#announcer?.tell(this.#context.deliveryNotices(), this.#context.clock())
   }
 
-  applied(entry: Entry): void {
-    for (const part of this.#all) part.applied?.(entry)
+  applied(entry: Entry, batch?: Batch): void {
+    for (const part of this.#all) part.applied?.(entry, batch)
   }
 
   tick(isEnding: boolean): void {
@@ -99,7 +109,8 @@ export class Parts {
   }
 
   async afterEnd(ms: number): Promise<void> {
-    for (const part of this.#all) await part.afterEnd?.(ms)
+    const until = monotonicMs() + ms
+    for (const part of this.#all) await part.afterEnd?.(until - monotonicMs())
   }
 
   close(): void {
@@ -136,7 +147,8 @@ function newGaps({ state }: PartsContext): Part {
   }
 }
 
-function indexing({ closing }: AggregatorOptions, { committer, state, term, report }: PartsContext): Part {
+function indexing({ closing }: AggregatorOptions, context: PartsContext): Part {
+  const { committer, state, term, report, status } = context
   const schedule = new IndexSchedule({ ledger: committer.ledger, pos: state.pos, term, report })
   return {
     applied: (entry) => schedule.appended(entry),
@@ -147,7 +159,7 @@ function indexing({ closing }: AggregatorOptions, { committer, state, term, repo
     diskFull: () => void schedule.releaseSpace(),
     // Now, so that no tick can publish the end of the run before the final pass is written.
     beforeEnd: () => schedule.stop(),
-    afterEnd: (ms) => schedule.finish(ms),
+    afterEnd: (ms) => schedule.finish(ms).then(() => schedule.describe(status())),
     close: () => void schedule.stop(),
   }
 }

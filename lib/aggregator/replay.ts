@@ -7,7 +7,9 @@ import { readChosen, writeChosen, type Backend } from '../backend/index.ts'
 import { localBackend, readStatus } from '../backend/local.ts'
 import { openBackends } from '../backend/open.ts'
 import { monotonicMs } from '../base/clock.ts'
+import { openDerived } from '../derived/index.ts'
 import { restoreState } from '../derived/snapshots.ts'
+import { whenFetched } from '../ledger/fetcher.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { OPEN_ROWS_BYTES_MAX } from '../state/limits.ts'
 import { REPLAY_CLOCK_ENTRIES, REPLAY_REPORT_MS, REPLAY_SLICE_MS } from './limits.ts'
@@ -69,13 +71,13 @@ export class ReplayReporter {
 
 /** Opens the backends of a run and replays its ledger. A damaged ledger is set aside (aside.ts). */
 export async function restore(
-  options: AggregatorOptions, won: Served, { keys, drivers }: Loaded, guard: KeyGuard,
+  options: AggregatorOptions, won: Served, { keys, drivers, names }: Loaded, guard: KeyGuard,
 ): Promise<Restored> {
   const { sealAfterMs, joinTimeoutMs } = options
   const { run, dir, ledger } = won
   const gate = won.lockServers && guard.gate
   const before = readChosen(ledger?.meta() ?? {})
-  const others = openBackends(drivers, before, options.backends, { ...options, run, dir, keys, gate })
+  const others = openBackends(drivers, before, names, { ...options, run, dir, keys, gate })
   const local = withDiskFaults(localBackend(dir), options, won)
   const backends = [local, ...others.backends]
   const amends = backends.some(({ rows }) => rows !== null)
@@ -97,8 +99,10 @@ export async function restore(
     hold ??= holdKey(options, won, backends)
   }
   try {
-    const state = restoreState(ledger, stateOptions)
-    await replay(ledger, state, onSlice)
+    const state = await whenFetched(() => restoreState(ledger, stateOptions))
+    await whenFetched(() => replay(ledger, state, onSlice))
+    // The parts of the aggregator read the manifest as they are created, and cannot wait for a download.
+    await whenFetched(() => openDerived(ledger))
     return restored(state)
   } catch (error) {
     ledger.close()

@@ -14,6 +14,8 @@ export interface StatusWriterOptions {
   clock: () => number
   health: (now: number) => HealthStatus
   context: () => Omit<StatusContext, 'health'>
+  /** Adds what only the writing machine knows. */
+  shown?: (status: RunStatus) => RunStatus
 }
 
 /** A job that has delivered its data does not wait for the others to end. */
@@ -66,13 +68,19 @@ export class StatusWriter {
     return this.isDue
   }
 
-  write(): RunStatus {
-    const { state, backends, clock, context } = this.options
+  /** Of the entries that are applied now. */
+  current(): RunStatus {
+    const { state, clock, context } = this.options
     const now = clock()
-    const status = {
+    return {
       ...statusOf(state, { ...context(), health: this.health }, now),
       ...jobsOf(state), ...unheardOf(state, now),
     }
+  }
+
+  write(): RunStatus {
+    const { backends, shown } = this.options
+    const status = shown?.(this.current()) ?? this.current()
     const sent = backends.length > 1 ? this.forTrackers(status) : status
     // One that could not take it is told again.
     this.isDue = backends.filter((one) => !one.status(one.name === 'local' ? status : sent)).length > 0

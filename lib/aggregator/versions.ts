@@ -14,10 +14,12 @@ import { reconcile } from '../artifact/core-shards.ts'
 import { contentPath, isThere, type Content } from '../artifact/index.ts'
 import { openRegistry, type ArtifactFile, type Registry } from '../artifact/registry.ts'
 import { Storer } from '../artifact/storer.ts'
+import { isBucketRun } from '../base/bucket-dir.ts'
 import { monotonicMs, sleep } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { ARTIFACT_SILENCE_MS, ARTIFACT_WAIT_MS } from '../artifact/limits.ts'
 import { ARTIFACT_LEASE_MS, ARTIFACT_RETRY_MS } from './limits.ts'
+import { NotFetched, whenFetched } from '../ledger/fetcher.ts'
 import { isUri, type CommittedVersion, type PartFile } from '../record/artifact.ts'
 import { cliOf } from '../daemon/spawn.ts'
 import type { Session } from '../session/index.ts'
@@ -88,6 +90,7 @@ export class Versions implements Part {
     const left = state.artifacts.open().filter(mayBeReachable)
     if (left.length > 0) await this.#storeAll(left, endMs)
     await committer.settled()
+    await this.#prefetch()
     this.#hasRejected = false
     this.#commitAll(true)
     await committer.settled()
@@ -99,6 +102,13 @@ export class Versions implements Part {
 
   close(): void {
     this.#registry?.close()
+  }
+
+  /** A failure is reported by the commit that follows. */
+  async #prefetch(): Promise<void> {
+    const { state, dir } = this.#options
+    const read = (): unknown => state.artifacts.due(true).map((due) => this.#metrics.initial(due))
+    if (isBucketRun(dir)) await whenFetched(read).catch(() => {})
   }
 
   async #storeAll(left: readonly Piece[], endMs: number): Promise<void> {
@@ -161,7 +171,7 @@ export class Versions implements Part {
     } catch (error) {
       this.#retryAt = this.#options.clock() + ARTIFACT_RETRY_MS
       const fault = `${what}: ${messageOf(error)}`
-      if (fault !== this.#fault) this.#options.report(fault)
+      if (fault !== this.#fault && !(error instanceof NotFetched)) this.#options.report(fault)
       this.#fault = fault
     }
   }

@@ -7,8 +7,10 @@
  */
 import { chmodSync, existsSync, renameSync, rmSync, statSync, symlinkSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
+import { isBucketDir } from '../base/bucket-dir.ts'
 import { errnoOf, RankzeroError } from '../base/errors.ts'
 import { removeAbandoned, temporaryPath } from '../base/temporary.ts'
+import { download } from '../ledger/fetcher.ts'
 import { contentPath, storeOf, type Content } from './index.ts'
 import { LAID_OUT } from './laid-out.ts'
 import { hasRegistry, openRegistry, type ArtifactFile, type Registry, type Version } from './registry.ts'
@@ -54,9 +56,11 @@ function withVersion<T>(
   parent: string, reference: string, project: string | undefined,
   work: (registry: Registry, version: Version) => T,
 ): T {
+  const own = isBucketDir(parent) ? String(download({ is: 'version', parent, reference, project }))
+    : reference
   const registry = hasRegistry(parent) ? openRegistry(parent) : null
   try {
-    const version = registry?.find(reference, project) ?? null
+    const version = registry?.find(own, project) ?? null
     if (version === null) {
       throw new RankzeroError('USAGE', `version ${JSON.stringify(reference)} not found in ${parent}`,
         'see rankzero artifacts list')

@@ -117,6 +117,12 @@ const KINDS: Readonly<Record<string, Kind>> = {
     filesOnly: true,
     load: async () => (await import('./s3/driver.ts')).loadS3(),
   },
+  bucket: {
+    ofAssets: true,
+    ofVersions: true,
+    filesOnly: true,
+    load: () => import('./s3/bucket.ts'),
+  },
   webhook: {
     keys: ['webhookUrl', 'webhookSecret'],
     ofEvents: true,
@@ -138,7 +144,8 @@ export const takesVersions = (name: string): boolean => KINDS[name]?.ofVersions 
 
 export const takesFilesOnly = (name: string): boolean => KINDS[name]?.filesOnly === true
 
-export const BACKENDS: readonly string[] = ['local', ...Object.keys(KINDS)]
+/** Those that users can name. A run gets `bucket` by its directory. */
+export const BACKENDS: readonly string[] = ['local', ...Object.keys(KINDS).filter((one) => one !== 'bucket')]
 
 /** By name: the backends of a run, with their places. */
 export type Chosen = Readonly<Record<string, BackendPlace>>

@@ -1,5 +1,6 @@
 import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { refuseBucketMount } from '../base/bucket-mounts.ts'
 import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
 import { endpointPath, ledgerPath, statusPath } from '../ledger/run-paths.ts'
 import { makeDirectory } from '../ledger/durable.ts'
@@ -45,6 +46,7 @@ export function stampOf(path: string): string {
 
 /** @throws RankzeroError LEDGER, NOT_WRITABLE, naming the directory. */
 export function createRunDirectory(dir: string): void {
+  refuseBucketMount(dir)
   try {
     mkdirSync(dirname(dir), { recursive: true })
     // Not recursive: on a read-only file system that says ENOENT instead of EROFS.

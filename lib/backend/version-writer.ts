@@ -25,15 +25,20 @@ export interface VersionSink {
   finish?(signal: AbortSignal): Promise<Outcome>
 }
 
+/** Decides about a version that the local store does not have. */
+type IfAbsent = (digest: string, signal: AbortSignal) => Promise<Outcome>
+
 export class VersionWriter implements Writer<StreamVersion> {
   readonly can = { rowsMax: 1, bytesMax: ASSET_BATCH_BYTES, ageMs: 0, amends: true, sendMs: ASSET_SEND_MS }
   private readonly sink: VersionSink
   private readonly parent: string
+  private readonly ifAbsent: IfAbsent | undefined
   /** The version that was told to wait: its many files are not looked for again at each turn. */
   private waiting: StoredVersion | null = null
 
   /** `parent`: the directory above that of the run, which has the store. */
-  constructor(sink: VersionSink, parent: string) {
+  constructor(sink: VersionSink, parent: string, ifAbsent?: IfAbsent) {
+    this.ifAbsent = ifAbsent
     this.sink = sink
     this.parent = parent
   }
@@ -52,7 +57,7 @@ export class VersionWriter implements Writer<StreamVersion> {
 
   async write(data: Uint8Array, signal: AbortSignal): Promise<Outcome> {
     const [reference = '', digest = ''] = Buffer.from(data).toString().split('@')
-    const found = await this.find(reference, digest)
+    const found = await this.find(reference, digest, signal)
     const outcome = 'is' in found ? found : await this.sink.send(found, signal)
     this.waiting = outcome.is === 'wait' && !('is' in found) ? found : null
     if (outcome.is !== 'refused') return outcome
@@ -60,7 +65,9 @@ export class VersionWriter implements Writer<StreamVersion> {
   }
 
   /** What is gone is refused, so that later versions do not wait. A run away from its store waits. */
-  private async find(reference: string, digest: string): Promise<StoredVersion | Outcome> {
+  private async find(
+    reference: string, digest: string, signal: AbortSignal,
+  ): Promise<StoredVersion | Outcome> {
     const { parent } = this
     const refused = (message: string): Outcome => ({ is: 'refused', message })
     const { openRegistry } = await import('../artifact/registry.ts')
@@ -70,6 +77,7 @@ export class VersionWriter implements Writer<StreamVersion> {
       if (version?.digest !== digest) {
         const removal = registry.audit().find((one) => one.what === 'remove' && one.detail.includes(digest))
         if (removal) return refused(`it was removed by ${removal.who}; see rankzero artifacts audit`)
+        if (this.ifAbsent !== undefined) return await this.ifAbsent(digest, signal)
         const message = `version ${reference} of this run is not in ${storeOf(parent)}. Move the run `
           + 'directory next to its original .assets directory, then run rankzero sync'
         return { is: 'later', stuck: true, message }

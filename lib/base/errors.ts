@@ -42,6 +42,10 @@ export const ERRORS = {
   FENCED: { exit: 1, meaning: 'an aggregator with a higher term has taken over the run' },
   OUTPUT: { exit: 1, meaning: 'the output or export file could not be written' },
   STORAGE: { exit: 1, meaning: 'the S3 server is unreachable or rejected a request' },
+  UNAVAILABLE: {
+    exit: EXIT.collision,
+    meaning: 'the bucket of the runs is unreachable or denies access; no data is damaged',
+  },
   TIMEOUT: { exit: 1, meaning: 'an operation timed out' },
   INTERNAL: { exit: 1, meaning: 'an unexpected internal error occurred; please report it' },
 } as const

@@ -34,3 +34,7 @@ export const LARGE_JOB_RANKS = 1024
 export const FLUSH_MS_PER_RANK = 1000 / 1024
 /** … up to this: a row waits SEAL_AFTER_MS for its ranks, and a restart of the aggregator adds 3 s. */
 export const FLUSH_MS_MAX = 4000
+/** The longest name of a file, in bytes, on common file systems. */
+export const FILE_NAME_BYTES_MAX = 255
+/** The holder of a run in a bucket commits this often (ms). After the second time, another may take it. */
+export const [BUCKET_COMMIT_MS, BUCKET_SILENT_MS] = [10_000, 30_000] as const

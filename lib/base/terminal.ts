@@ -1,3 +1,4 @@
+import { withBucketUrls } from './bucket-dir.ts'
 import { monotonicMs } from './clock.ts'
 import { PROGRESS_AFTER_MS } from './limits.ts'
 import { printable } from './printable.ts'
@@ -41,7 +42,7 @@ export function beforeWeSay(clear: () => void): void {
 /** Our own voice: always stderr, always with our name. */
 export function say(text: string): void {
   clearLine()
-  process.stderr.write(`rankzero: ${text.split('\n').map(printable).join('\n')}\n`)
+  process.stderr.write(`rankzero: ${withBucketUrls(text).split('\n').map(printable).join('\n')}\n`)
 }
 
 export { count, plural } from './core-count.ts'

@@ -19,6 +19,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<Subcommand>>> = {
   artifacts: async () => (await import('./artifacts/index.ts')).artifactsCommand,
   audit: async () => (await import('./audit.ts')).auditCommand,
   sync: async () => (await import('./sync/index.ts')).syncCommand,
+  copy: async () => (await import('./copy/index.ts')).copyCommand,
   import: async () => (await import('./import.ts')).importCommand,
   relay: async () => (await import('./relay.ts')).relayCommand,
   config: async () => (await import('./config.ts')).configCommand,

@@ -64,3 +64,5 @@ export const REMOVE_LOCK_MS = 5000
 
 /** How long `state-step` waits for the record of a state to be stored. */
 export const STATE_STEP_MS = 5_000
+/** A job that resumes a run waits this long (ms) for an unavailable bucket. */
+export const ATTACH_BUCKET_MS = 60_000

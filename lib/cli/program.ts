@@ -17,7 +17,7 @@ const GROUPS = {
   'Train:': ['run', 'demo'],
   'View results:': ['ui', 'runs', 'status', 'compare', 'console', 'export'],
   'Organize runs:': ['rename', 'tag', 'note', 'archive', 'rm', 'undo-rewind', 'artifacts'],
-  'Move data:': ['sync', 'import', 'relay'],
+  'Move data:': ['sync', 'copy', 'import', 'relay'],
   'Troubleshoot:': ['stacks', 'doctor', 'config', 'audit', 'drill'],
 }
 
@@ -27,7 +27,8 @@ function readPaths(command: Command): void {
     const value: unknown = command.getOptionValue(option.attributeName())
     if (typeof value !== 'string') continue
     if (withHome(value) !== value) command.setOptionValue(option.attributeName(), withHome(value))
-    if (!isUrl(value)) continue
+    // The setting has its own rules for URLs.
+    if (!isUrl(value) || option.long === '--dir') continue
     throw new RankzeroError('USAGE', `${option.long} is '${withoutSecrets(value)}': ${NOT_LOCAL}`,
       `pass a local path to ${option.long}`)
   }

@@ -5,6 +5,8 @@ import { findSetting, settingOf, variableText, type Sources } from '../config/fi
 import { BACKEND_SETTINGS, SETTING_NAMES, type SettingName, type Settings } from '../config/settings.ts'
 import { SYSTEM_INTERVAL_MS } from '../config/limits.ts'
 import { outboxEndMs } from '../delivery/core-retry.ts'
+import { isBucketDir } from '../base/bucket-dir.ts'
+import { refuseBucketMount } from '../base/bucket-mounts.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { say } from '../base/terminal.ts'
 import { RESUME_MODES } from '../launch/attach.ts'
@@ -60,7 +62,7 @@ Shutdown:
 
 Exit status:
   That of COMMAND, or 128+n for signal n. Before COMMAND starts: 2 for a usage error, 75 if the run key
-  is held, 126 if COMMAND cannot be executed, 127 if it was not found.
+  is held or the bucket is unavailable, 126 if COMMAND cannot be executed, 127 if it was not found.
 
 Examples:
   rankzero run --project digits -- torchrun --nproc-per-node 4 train.py --epochs 3
@@ -73,6 +75,7 @@ Examples:
         + 'for every second, pass --system-metrics 1s')
     }
     if (findSetting('mode', sources).value === 'disabled') return exit(await runDisabled(options))
+    refuseBucketMount(options.dir)
     await prepareFork({ ...sources, flags })
     // What we start for disks and output has no use for keys; who has, is given its own environment.
     for (const name of options.secrets) delete process.env[name]
@@ -128,8 +131,8 @@ export function superviseOptions(
   const secretFile = get('secretFile')
   if (secretFile !== null) readKeys(secretFile)
   const output = consoleOf(nproc, sources)
-  // Unless output is raw, the supervisor records it from pipes.
-  const capture = variableText('capture', get('capture') && output === 'raw')
+  // Unless output is raw, the supervisor records it from pipes. Only the ledger reaches a bucket in time.
+  const capture = variableText('capture', get('capture') && (output === 'raw' || isBucketDir(get('dir'))))
   return {
     command: words, nproc, console: output, cli,
     env: { ...env, ...handedOn(sources), ...forkVariables(sources), RANKZERO_CAPTURE: capture },

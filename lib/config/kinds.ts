@@ -8,7 +8,7 @@ import { withoutSecrets } from '../record/secrets.ts'
 import { readRules } from './core-rules.ts'
 import {
   readBytes, readChoice, readCount, readFlag, readHeaderName, readHost, readInterval, readList, readNotes,
-  readBucket, readPath, readStep,
+  readBucket, readPath, readRunsDir, readStep,
   readRate, readReference, readSeconds, readServer, readSha256, readText, readUrl, readUrls, type KeyRef,
   readTrackingUri,
 } from './values.ts'
@@ -82,6 +82,7 @@ export const foreign = kind<string>({
   type: 'text', form: 'text', read: (raw) => withoutSecrets(String(raw)),
 })
 export const path = kind<string>({ type: 'path', form: 'path', read: readPath })
+export const runsDir = kind<string>({ type: 'path', form: 'path or `s3://BUCKET/PREFIX`', read: readRunsDir })
 export const url = kind<string>({ type: 'text', form: 'URL', read: readUrl })
 /** … or '', where MLflow would write to files or a database by itself. */
 export const server = kind<string>({ type: 'text', form: 'server URL', read: readServer })

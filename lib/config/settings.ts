@@ -12,7 +12,7 @@ import {
 } from '../base/limits.ts'
 import { SYSTEM_INTERVAL_MS } from './limits.ts'
 import {
-  bytes, choice, count, digest, flag, host, interval, key, names, notes, path, publicKey, rules, run,
+  bytes, choice, count, digest, flag, host, interval, key, names, notes, path, publicKey, rules, run, runsDir,
   seconds, step, servers, text, url, type Setting,
 } from './kinds.ts'
 import { OF_TRACKERS, TRACKERS } from './settings-trackers.ts'
@@ -48,9 +48,9 @@ const OF_RUN = {
     flag: '--on-collision <how>', env: ['RANKZERO_ON_COLLISION'], initial: 'fail',
     help: 'choose what happens if another run holds the run key: fail, wait or rename',
   }),
-  dir: path({
+  dir: runsDir({
     flag: '--dir <D>', env: ['RANKZERO_DIR'], initial: (cwd) => join(cwd, 'rankzero'), shown: './rankzero',
-    help: 'set the directory that contains the runs',
+    code: true, help: 'set the directory or the S3 bucket that contains the runs',
   }),
   resume: run({
     flag: '--resume <how>', env: ['RANKZERO_RESUME'], code: true, initial: null,

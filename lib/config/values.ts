@@ -4,6 +4,7 @@
  * remedy).
  */
 import { join, resolve } from 'node:path'
+import { isBucketUrl, localDirOf } from '../base/bucket-dir.ts'
 import { messageOf } from '../base/errors.ts'
 import { homeDirectory } from '../base/home.ts'
 import { SYSTEM_INTERVAL_MS, SYSTEM_INTERVAL_MS_MIN } from './limits.ts'
@@ -38,7 +39,7 @@ export function readNotes(raw: unknown): string {
 
 /** `gs://bucket/logs` would otherwise become the local folder `gs:`. */
 export const isUrl = (text: string): boolean => /^[a-z][a-z\d+.-]+:\/\//i.test(text)
-export const NOT_LOCAL = 'a URL, but only local paths are supported; mount the bucket or copy the files'
+export const NOT_LOCAL = 'a URL, but only local paths are supported here'
 
 export function readPath(raw: unknown, cwd: string): string {
   const text = readText(raw)
@@ -47,6 +48,18 @@ export function readPath(raw: unknown, cwd: string): string {
   const home = homeDirectory()
   if (home === null) throw new Error('cannot expand ~ without a home directory')
   return join(home, text.slice(1))
+}
+
+/** A path, or a bucket as the local directory that stands for it. */
+export function readRunsDir(raw: unknown, cwd: string): string {
+  const text = readText(raw)
+  if (isBucketUrl(text)) return localDirOf(text)
+  if (/^(gc?s|az|abfss?|wasbs?):\/\//i.test(text)) {
+    throw new Error('Google Cloud Storage and Azure do not support the conditional writes of the S3 API, '
+      + 'which keep two jobs from overwriting a run; use s3:// or a local path')
+  }
+  if (isUrl(text)) throw new Error('a URL, but only local paths and s3:// are supported')
+  return readPath(text, cwd)
 }
 
 export function readHost(raw: unknown): string {

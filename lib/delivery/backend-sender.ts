@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import type { Outcome, Writer } from '../backend/index.ts'
 import { monotonicMs, wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
+import { NotFetched } from '../ledger/fetcher.ts'
 import { COMMIT_RETRY_MS, OUTBOX_LAG_MS, OUTBOX_SLICE_MS, OUTBOX_SYNC_LAG_MS } from './limits.ts'
 import type { OutboxNote } from '../state/accounting/delivered.ts'
 import type { State } from '../state/index.ts'
@@ -132,8 +133,12 @@ export class BackendSender<Item> {
     try {
       return this.items.next().value
     } catch (error) {
-      this.options.report(`backend ${this.name} is not receiving data: ${messageOf(error)}`)
-      this.readableAt = monotonicMs() + COMMIT_RETRY_MS
+      const report = (why: unknown): void => {
+        this.options.report(`backend ${this.name} is not receiving data: ${messageOf(why)}`)
+        this.readableAt = monotonicMs() + COMMIT_RETRY_MS
+      }
+      if (error instanceof NotFetched) error.fetched.then(() => this.again(), report)
+      else report(error)
       this.catchUp = null
       this.items = this.route.read(this.outbox.next)
       return null

@@ -66,7 +66,8 @@ export class Outboxes {
       if (systems !== undefined) {
         this.senders.push(sideSender(name, 'systems', systems, readSystems, options))
       }
-      if (assets !== undefined) {
+      // A resumed run would download old entries only to find no assets in them.
+      if (assets !== undefined && name !== 'bucket') {
         this.senders.push(sideSender(name, 'assets', assets, readAssets, options))
       }
       if (rows !== null) this.senders.push(rowSender(name, rows, options))
@@ -182,11 +183,12 @@ export class Outboxes {
     for (const backend of this.backends) await this.leave(backend, status)
   }
 
-  /** Only runs that have counts or versions pay for a sender of them. */
+  /** Only runs that have counts, assets or versions pay for a sender of them. */
   private lookForRareStreams(): void {
-    const { runMetadata: { hasCounts }, artifacts: { complete } } = this.options.state
+    const { runMetadata: { hasCounts, assetCount }, artifacts: { complete } } = this.options.state
     for (const backend of this.backends) {
       if (hasCounts) this.addSender(backend, 'counts', backend.counts, readCounts)
+      if (assetCount > 0) this.addSender(backend, 'assets', backend.assets, readAssets)
       if (complete.length === 0) continue
       this.addSender(backend, 'versions', backend.versions, (_, from) => readVersions(complete, from))
     }

@@ -1,7 +1,9 @@
 /** Reading derived files. Bytes are returned only if they match the checksum that the manifest lists. */
-import { closeSync, readSync } from 'node:fs'
+import { closeSync, existsSync, readSync, statSync } from 'node:fs'
 import { crc32 } from '../base/crc32.ts'
-import { openPlain } from '../base/files.ts'
+import { openPlain, readPlain } from '../base/files.ts'
+import { rethrowFromBucket } from '../ledger/fetcher.ts'
+import { inBucket, readFromBucket } from './bucket-files.ts'
 import { CHECKED_PIECE_BYTES } from './limits.ts'
 
 /** A file that the manifest lists. */
@@ -22,17 +24,34 @@ export interface ByteRange {
 }
 
 /** The subdirectories of a run that hold derived files and nothing else. */
-export const DERIVED_DIRECTORIES = ['derived', 'points', 'superseded'] as const
+export const DERIVED_DIRECTORIES = ['derived', 'points', 'superseded', 'rows'] as const
 
 const FILE_NAME = new RegExp(`^(${DERIVED_DIRECTORIES.join('|')})/\\w[\\w.-]*$`)
 
 /** A manifest may come from someone else's run, so its names must not lead out of the run directory. */
 export const isDerivedName = (name: string): boolean => FILE_NAME.test(name)
 
+const isOnlyInBucket = (path: string): boolean => inBucket(path) !== null && !existsSync(path)
+
+/** In bytes; undefined if the file is missing. */
+export const sizeOf = (path: string): number | undefined =>
+  statSync(path, { throwIfNoEntry: false })?.size ?? inBucket(path)?.bytes
+
+/** A file that proves its own validity. @throws if it is missing or has more than `bytesMax`. */
+export function readUnchecked(path: string, bytesMax: number): Buffer {
+  const bytes = isOnlyInBucket(path) ? (sizeOf(path) ?? Infinity) : Infinity
+  const [data] = (bytes <= bytesMax ? readFromBucket(path, [{ offset: 0, bytes }]) : null) ?? []
+  return data === undefined ? readPlain(path, bytesMax) : Buffer.from(data.buffer)
+}
+
 /** Null: the file is missing, or a range differs from the listed one. Each result has its own ArrayBuffer. */
 export function readCheckedRanges(path: string, ranges: readonly ByteRange[]): Uint8Array[] | null {
   let fd = -1
   try {
+    if (isOnlyInBucket(path)) {
+      const fetched = readFromBucket(path, ranges)
+      return fetched?.every((data, i) => crc32(data) === ranges[i]?.crc) === true ? fetched : null
+    }
     fd = openPlain(path)
     const parts: Uint8Array[] = []
     for (const { offset, bytes, crc } of ranges) {
@@ -46,7 +65,8 @@ export function readCheckedRanges(path: string, ranges: readonly ByteRange[]): U
       parts.push(data)
     }
     return parts
-  } catch {
+  } catch (error) {
+    rethrowFromBucket(error)
     return null
   } finally {
     if (fd >= 0) closeSync(fd)
@@ -61,6 +81,7 @@ export const readChecked = (
 
 /** Whether a file has the listed checksum. It is read in pieces, since a bundle may have a gigabyte. */
 export function hasChecksum(path: string, { crc }: DerivedFile): boolean {
+  if (isOnlyInBucket(path)) return inBucket(path)?.crc === crc
   let fd = -1
   try {
     fd = openPlain(path)

@@ -8,6 +8,7 @@ import { statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { crc32 } from '../base/crc32.ts'
 import { readPlain } from '../base/files.ts'
+import { rethrowFromBucket } from '../ledger/fetcher.ts'
 import type { Entry, Ledger } from '../ledger/index.ts'
 import { isDerivedName, readChecked, readCheckedRanges, type ByteRange, type DerivedFile } from './files.ts'
 import { DERIVED_MANIFEST_BYTES_MAX } from './limits.ts'
@@ -100,7 +101,8 @@ export function openDerived(ledger: Ledger): Derived | null {
     const derived = new Derived(manifest, (file) => join(dir, file))
     opened.set(ledger, { stamp, derived })
     return derived
-  } catch {
+  } catch (error) {
+    rethrowFromBucket(error)
     return null
   }
 }
@@ -122,7 +124,8 @@ export function readManifest(path: string, ledger: Ledger): Manifest | null {
     if (manifest?.format !== MANIFEST_FORMAT || manifest.ledger !== ledger.id) return null
     const [entry] = ledger.entries(manifest.pos, 1)
     return entry?.pos === manifest.pos && anchorOf(entry) === manifest.anchor ? manifest : null
-  } catch {
+  } catch (error) {
+    rethrowFromBucket(error)
     return null
   }
 }
@@ -142,7 +145,7 @@ export function encodeManifest(manifest: Manifest): Uint8Array {
   return Buffer.concat([Buffer.from(headerOf(body)), body])
 }
 
-function decodeManifest(bytes: Buffer): Manifest | null {
+export function decodeManifest(bytes: Buffer): Manifest | null {
   const body = bytes.subarray(HEADER_BYTES)
   if (bytes.toString('latin1', 0, HEADER_BYTES) !== headerOf(body)) return null
   return JSON.parse(`{${body.toString()}`) as Manifest

@@ -5,6 +5,7 @@
  * used: they are asynchronous and handle each cell, null or not, as a JavaScript value. Here a float column
  * is one copy, and nulls cost nothing.
  */
+import { constants, gzipSync } from 'node:zlib'
 import type { ColumnChunk, Encoding, RowGroup, SchemaElement } from 'hyparquet/src/types.js'
 import { ByteWriter } from 'hyparquet-writer/src/bytewriter.js'
 import { writePageHeader } from 'hyparquet-writer/src/datapage.js'
@@ -22,7 +23,7 @@ export type ParquetColumn = { name: string } &
   (
     | { type: 'integer'; values: Float64Array }
     /** Nullable. `values` has only the `present` rows. `float`: FLOAT if that is exact, else DOUBLE. */
-    | { type: 'float' | 'double'; values: Float64Array; present: readonly Repeat<boolean>[] }
+    | { type: 'float' | 'double'; values: Float64Array; present: readonly Repeat<boolean>[]; gzip?: true }
     | { type: 'int32'; repeats: readonly Repeat<number>[] }
     /** Nullable with `present`, and `repeats` then has only those rows. `hasBounds`: with statistics. */
     | { type: 'string'; repeats: readonly Repeat<string>[]; present?: Present; hasBounds?: boolean }
@@ -40,6 +41,8 @@ interface Page {
   type: NonNullable<SchemaElement['type']>
   encoding: Encoding
   data: Uint8Array
+  /** The size of `data` before it was compressed with gzip; absent if it was not. */
+  plainBytes?: number
 }
 
 export class ParquetBuilder {
@@ -93,8 +96,9 @@ export class ParquetBuilder {
     }
     const { name, values } = column
     const start = this.#out.offset
-    const { coding, ...page } =
+    const { coding, ...plain } =
       column.type === 'integer' ? integerPage(values) : floatPage(values, column.type)
+    const page = 'gzip' in column ? compressed(plain) : plain
     this.#addPage(page, levels, this.#rows - values.length)
     const { meta_data: meta } = this.#addChunk(name, page, start, start, levels !== null)
     if (page.type === 'INT64' && values.length > 0) {
@@ -165,18 +169,18 @@ export class ParquetBuilder {
     meta!.statistics = { min_value: String(texts[0]), max_value: String(texts.at(-1)), null_count: 0n }
   }
 
-  #addPage({ encoding, data }: Page, levels: Uint8Array | null, nulls: number): void {
+  #addPage({ encoding, data, plainBytes }: Page, levels: Uint8Array | null, nulls: number): void {
     const size = (levels?.length ?? 0) + data.length
     writePageHeader(this.#out, {
       type: 'DATA_PAGE_V2',
-      uncompressed_page_size: size,
+      uncompressed_page_size: (levels?.length ?? 0) + (plainBytes ?? data.length),
       compressed_page_size: size,
       data_page_header_v2: {
         num_values: this.#rows,
         num_rows: this.#rows,
         num_nulls: nulls,
         encoding,
-        is_compressed: false,
+        is_compressed: plainBytes !== undefined,
         definition_levels_byte_length: levels?.length ?? 0,
         repetition_levels_byte_length: 0,
       },
@@ -187,7 +191,7 @@ export class ParquetBuilder {
 
   #addChunk(
     name: string,
-    { type, encoding }: Page,
+    { type, encoding, data, plainBytes }: Page,
     start: number,
     dataStart: number,
     isNullable: boolean,
@@ -200,9 +204,9 @@ export class ParquetBuilder {
         type,
         encodings: hasDictionary ? ['PLAIN', encoding] : [encoding],
         path_in_schema: [name],
-        codec: 'UNCOMPRESSED',
+        codec: plainBytes === undefined ? 'UNCOMPRESSED' : 'GZIP',
         num_values: BigInt(this.#rows),
-        total_uncompressed_size: size,
+        total_uncompressed_size: size + BigInt((plainBytes ?? data.length) - data.length),
         total_compressed_size: size,
         data_page_offset: BigInt(dataStart),
         dictionary_page_offset: hasDictionary ? BigInt(start) : undefined,
@@ -263,6 +267,13 @@ function floatPage(values: Float64Array, type: 'float' | 'double'): Page & { cod
     : { type: 'DOUBLE', encoding: 'PLAIN', coding: 'f64', data: bytesOf(values) }
 }
 
+/** Measured values have no repeats to find, so only their zero bytes and exponents are shortened. */
+const compressed = (page: Page): Page => ({
+  ...page,
+  data: gzipSync(page.data, { strategy: constants.Z_HUFFMAN_ONLY }),
+  plainBytes: page.data.length,
+})
+
 function deltaPage(values: Int32Array): Page {
   const page = new ByteWriter()
   deltaBinaryPack(page, values, 'INT32')
@@ -313,4 +324,30 @@ export function runLengths(repeats: readonly Repeat<number>[], bits: number): Ui
     for (let shift = 0; shift < bits; shift += 8) out.appendUint8((value >> shift) & 255)
   }
   return out.getBytes()
+}
+
+export function repeatsOf<Value>(length: number, valueAt: (row: number) => Value): Repeat<Value>[] {
+  const repeats: Repeat<Value>[] = []
+  for (let from = 0, to = 0; from < length; from = to) {
+    const value = valueAt(from)
+    do to++
+    while (to < length && valueAt(to) === value)
+    repeats.push([value, to - from])
+  }
+  return repeats
+}
+
+export function withoutNulls<Data extends Float64Array | Int32Array>(
+  data: Data,
+  present: Repeat<boolean>[],
+): Data {
+  if (present.every(([isThere]) => isThere)) return data
+  const kept = data.slice()
+  let [from, to] = [0, 0]
+  for (const [isThere, rows] of present) {
+    if (isThere) kept.copyWithin(to, from, from + rows)
+    to += isThere ? rows : 0
+    from += rows
+  }
+  return kept.subarray(0, to) as Data
 }

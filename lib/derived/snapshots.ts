@@ -7,9 +7,9 @@
  * intact, has the current format, and the ledger still has the same entry at its position.
  */
 import { readdirSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { crc32 } from '../base/crc32.ts'
-import { readPlain } from '../base/files.ts'
+import { rethrowFromBucket } from '../ledger/fetcher.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { STATE_FORMAT } from '../state/snapshot/format.ts'
 import { State } from '../state/index.ts'
@@ -17,7 +17,8 @@ import { SNAPSHOT_FILE_BYTES_MAX, SNAPSHOT_METRICS_MAX } from '../state/limits.t
 import type { TakeRows } from '../state/rows/row-stream.ts'
 import { decodeState, type EncodedState, type Snapshot } from '../state/snapshot/snapshot.ts'
 import type { StateOptions } from '../state/types.ts'
-import { isDerivedName, readChecked, type DerivedFile } from './files.ts'
+import { filesInBucket } from './bucket-files.ts'
+import { isDerivedName, readChecked, readUnchecked, type DerivedFile } from './files.ts'
 
 const CRC_BYTES = 4
 const NAME = /^state-(\d+)\.bin$/
@@ -51,7 +52,8 @@ export const snapshotPath = (ledger: Ledger, pos: number): string =>
 /** The positions of the snapshot files, valid or not, newest first. */
 export function snapshotPositions(ledger: Ledger): number[] {
   try {
-    return readdirSync(dirname(snapshotPath(ledger, 0)))
+    const stored = [...filesInBucket(dirname(ledger.path)).keys()].map((file) => basename(file))
+    return [...new Set([...readdirSync(dirname(snapshotPath(ledger, 0))), ...stored])]
       .flatMap((name) => NAME.exec(name)?.[1] ?? [])
       .map(Number)
       .sort((a, b) => b - a)
@@ -116,7 +118,7 @@ export function restoreSnapshot<Extra = unknown>(
 
 function readValid(ledger: Ledger, pos: number): ({ header: SnapshotHeader } & EncodedState) | null {
   try {
-    const file = readPlain(snapshotPath(ledger, pos), SNAPSHOT_FILE_BYTES_MAX)
+    const file = readUnchecked(snapshotPath(ledger, pos), SNAPSHOT_FILE_BYTES_MAX)
     if (file.readUInt32LE(0) !== crc32(file, 0, CRC_BYTES)) return null
     const end = file.indexOf('\n', CRC_BYTES)
     const header = JSON.parse(file.toString('utf8', CRC_BYTES, end)) as SnapshotHeader
@@ -133,7 +135,8 @@ function readValid(ledger: Ledger, pos: number): ({ header: SnapshotHeader } & E
       isDerivedName(one.file) ? readChecked(join(dirname(ledger.path), one.file), one) : null,
     )
     return archives.every((one) => one !== null) ? { header, body: file.subarray(end + 1), archives } : null
-  } catch {
+  } catch (error) {
+    rethrowFromBucket(error)
     // The indexer may have removed it. If the ledger cannot be read, the replay reports that.
     return null
   }

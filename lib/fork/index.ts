@@ -7,12 +7,15 @@
 import { copyFileSync, existsSync, linkSync, mkdirSync, renameSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { storeOf } from '../artifact/index.ts'
+import { isBucketRun } from '../base/bucket-dir.ts'
 import { monotonicMs } from '../base/clock.ts'
 import { errnoOf, messageOf } from '../base/errors.ts'
 import { entriesWith } from '../derived/positions.ts'
+import { fetchMediaOf, whenFetched } from '../ledger/fetcher.ts'
 import type { EntryDraft, Ledger } from '../ledger/index.ts'
 import { upTo } from '../ledger/prefix.ts'
 import { openToRead } from '../query/index.ts'
+import { assetsIn } from '../query/streams/asset-reader.ts'
 import { contentOfAsset, type Asset, type ForkRequest } from '../record/index.ts'
 import type { State } from '../state/index.ts'
 import { OPEN_ROWS_BYTES_MAX } from '../state/limits.ts'
@@ -48,17 +51,19 @@ export async function copyHistory(target: ForkTarget, { from, step, at }: ForkRe
   }
   let parent: Ledger | undefined
   try {
-    parent = openToRead(from)
+    const opened = (parent = await patiently(() => openToRead(from)))
     if (state.fork === null) {
       const run = parent.meta()['run'] ?? fork.run
-      await note((fork = { ...fork, run, ledger: parent.id, pos: await lastPos(parent) }))
+      await note((fork = { ...fork, run, ledger: parent.id, pos: await patiently(() => lastPos(opened)) }))
     }
     if (parent.id !== fork.ledger) throw new Error(`the ledger in ${from} was replaced`)
     if (fork.ordered === undefined && state.roster.list.some(isInherited)) {
       throw new Error('an earlier version of rankzero began the copy in another order; fork the run again')
     }
     if (fork.ordered === undefined) await note((fork = { ...fork, ordered: true }))
-    const warnings = await copy(target, upTo(parent, fork.pos), fork)
+    const history = upTo(parent, fork.pos)
+    if (isBucketRun(from)) await prefetch(history, from, dirname(from) !== dirname(target.dir))
+    const warnings = await patiently(() => copy(target, history, fork))
     fork = { ...fork, state: 'complete', ...(warnings.length > 0 && { warnings }) }
   } catch (error) {
     fork = { ...fork, state: 'failed', error: messageOf(error) }
@@ -67,6 +72,22 @@ export async function copyHistory(target: ForkTarget, { from, step, at }: ForkRe
   }
   await commit([...sealsAll(state.inside().metrics, clock()), ...endsOf(state, clock())])
   await note(fork)
+}
+
+/** An outage of the parent's bucket delays the copy, and does not fail it. */
+const patiently = <T>(work: () => T | Promise<T>): Promise<T> => whenFetched(work, () => true)
+
+/** The copy would start over after each download. */
+async function prefetch(parent: Ledger, dir: string, needsMedia: boolean): Promise<void> {
+  const pause = pacer()
+  let next = 1
+  await patiently(async () => {
+    for (const { pos } of parent.entries(next)) {
+      next = pos + 1
+      await pause()
+    }
+  })
+  if (needsMedia) await patiently(() => fetchMediaOf(dir, assetsIn(parent)))
 }
 
 /** Returns the warnings for the job. */

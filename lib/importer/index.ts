@@ -8,11 +8,14 @@ import { createHash } from 'node:crypto'
 import { copyFileSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { createRunDirectory, hideFromGit, writeStatus } from '../backend/local.ts'
+import { isBucketDir } from '../base/bucket-dir.ts'
+import { refuseBucketMount } from '../base/bucket-mounts.ts'
 import { messageOf, RankzeroError } from '../base/errors.ts'
 import { indexLedger } from '../indexer/index.ts'
+import { writeRunTable } from '../indexer/run-table.ts'
 import { syncDirectory } from '../ledger/durable.ts'
 import { elect, writeJson } from '../lock/index.ts'
-import { editsPath, lockEdits } from '../reader/edits.ts'
+import { editsPath, lockEdits } from '../query/edits.ts'
 import { runIdOf } from '../record/run-id.ts'
 import type { Skipped } from './core-report.ts'
 import { findSources, type Listeners } from './find.ts'
@@ -61,6 +64,11 @@ export async function* importPaths(
   options: ImportOptions,
 ): AsyncGenerator<ImportResult> {
   const { dir: parent, onProblem } = options
+  if (isBucketDir(parent)) {
+    const remedy = 'import into a directory, then upload each run with rankzero copy'
+    throw new RankzeroError('USAGE', 'runs cannot be imported directly into a bucket', remedy)
+  }
+  refuseBucketMount(parent)
   const sources = findSources(paths, options)
   if (sources.length === 0) return
   const work = join(parent, `.import-${process.getuid?.() ?? 0}`)
@@ -113,6 +121,7 @@ async function importSource(
   const written = await write(source, { ...place, run, dir }, place.project)
   if (earlier === undefined) renameSync(place.staging, dir)
   else await replaceRun(earlier, place)
+  writeRunTable(dir)
   syncDirectory(place.parent)
   if (earlier === undefined) runs.push({ run, dir, source })
   else earlier.source = source

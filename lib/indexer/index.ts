@@ -5,9 +5,8 @@
  * own, lets every part write its files, and commits them with a new manifest. The same code serves a live
  * run, the end of a run and `sync`. Only the run's aggregator may call it, or `sync` if there is none.
  */
-import { statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { filesIn, hasChecksum, isDerivedName, readChecked } from '../derived/files.ts'
+import { filesIn, hasChecksum, isDerivedName, readChecked, sizeOf } from '../derived/files.ts'
 import {
   anchorOf,
   Derived,
@@ -77,8 +76,7 @@ function intactDerived(ledger: Ledger, { parts = PARTS, checksums }: IndexOption
   if (derived === null || parts.some(({ key }) => derived.section(key) === null)) return null
   const isIntact = filesIn(derived.manifest.sections).every((file) => {
     const path = join(dirname(ledger.path), file.file)
-    if (!isDerivedName(file.file) || statSync(path, { throwIfNoEntry: false })?.size !== file.bytes)
-      return false
+    if (!isDerivedName(file.file) || sizeOf(path) !== file.bytes) return false
     return checksums !== true || hasChecksum(path, file)
   })
   return isIntact ? derived : null

@@ -77,3 +77,9 @@ export const [PLAIN_STEPS_MAX, PLAIN_BUCKETS_MAX] = [2 ** 16, 2 ** 17]
 export const PLAIN_RANGES_MAX = 4
 /** The worker gets at most this many entries or bytes at once. Each request waits for the main thread. */
 export const [REMOTE_READ_ENTRIES, REMOTE_READ_BYTES] = [4096, 2 * 1024 * 1024]
+/** A file in rows/ has up to so many rows, 64 bytes each in memory, times the pass's scale up to a limit. */
+export const [ROW_FILE_ROWS, ROW_FILE_SCALE_MAX] = [2 ** 18, 4]
+/** The changed steps of a family, and the steps of such a file, are described by this many ranges. */
+export const ROW_RANGES_MAX = 4
+/** Memory for the records from which rows are computed, bytes. */
+export const ROW_RECORD_BYTES_MAX = 32 * 1024 * 1024

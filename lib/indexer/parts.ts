@@ -3,6 +3,7 @@ import { checkpointsPart } from './checkpoints.ts'
 import type { Part } from './part.ts'
 import { positionsPart } from './positions.ts'
 import { pyramidPart } from './pyramid.ts'
+import { rowsPart } from './rows.ts'
 import { segmentsPart } from './segments.ts'
 import { snapshotsPart } from './snapshots.ts'
 import { supersededPart } from './superseded.ts'
@@ -13,6 +14,7 @@ export { restoreAt, type Restored } from './snapshots.ts'
 export const PARTS: readonly Part<unknown>[] = [
   segmentsPart,
   supersededPart,
+  rowsPart(),
   pyramidPart(),
   positionsPart,
   checkpointsPart,

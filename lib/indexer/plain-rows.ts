@@ -16,7 +16,8 @@ import { isAccepted } from '../state/membership/members.ts'
 import type { Family, Launch, Member, Metric, Shape } from '../state/model.ts'
 import { ranksLogging } from '../state/rows/expected.ts'
 import { shapeOf, type Merge } from '../state/rows/merge.ts'
-import type { View } from '../state/rows/reduce.ts'
+import { valueOf } from '../state/rows/mesh.ts'
+import { reduce, type View } from '../state/rows/reduce.ts'
 import type { Group } from '../state/rows/row-stream.ts'
 import { limitOf } from '../state/rows/surviving.ts'
 import type { Batch } from '../state/types.ts'
@@ -34,6 +35,8 @@ interface Closed {
   of: readonly number[]
   view: View
   bucket: Buckets
+  /** The row has no value, which a bucket does not tell from NaN. */
+  isNull: boolean
 }
 
 /** What the rows with the same processes have in common. They count in full below the step `limit`. */
@@ -99,9 +102,12 @@ export class PlainRows {
     let at = 0
     for (const [metric, sample] of merge.rows(family, step)) {
       const view = this.#state.inside().metrics.viewOf(metric)
-      putRow(all, at, putSample(all, at, sample, view), row)
+      const value = putSample(all, at, sample, view)
+      putRow(all, at, value, row)
+      const isNull = Number.isNaN(value) && valueOf(sample, reduce(sample), view) === null
+      const bucket = all.subarray(at, (at += STRIDE))
       const closed = this.#closed.get(metric) ?? new Map<number, Closed>()
-      this.#closed.set(metric, closed.set(step, { of, view, bucket: all.subarray(at, (at += STRIDE)) }))
+      this.#closed.set(metric, closed.set(step, { of, view, bucket, isNull }))
     }
   }
 
@@ -112,10 +118,15 @@ export class PlainRows {
     return ranges
   }
 
-  /** One bucket for each row in a part of those ranges. */
-  bucketsOf(metric: Metric, [first, last]: StepRange): Buckets {
+  /** The rows in a part of those ranges, by step. */
+  rowsOf(metric: Metric, [first, last]: StepRange): Pick<Closed, 'bucket' | 'isNull'>[] {
     const rows = [...(this.#closed.get(metric) ?? [])].filter(([step]) => first <= step && step <= last)
-    return concat(rows.sort(([a], [b]) => a - b).map(([, { bucket }]) => bucket))
+    return rows.sort(([a], [b]) => a - b).map(([, row]) => row)
+  }
+
+  /** The same as one bucket each. */
+  bucketsOf(metric: Metric, range: StepRange): Buckets {
+    return concat(this.rowsOf(metric, range).map(({ bucket }) => bucket))
   }
 
   #tally(shape: Shape, step: number, member: Member, time: number): void {

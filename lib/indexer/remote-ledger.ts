@@ -7,6 +7,7 @@
  */
 import { MessageChannel, receiveMessageOnPort, type MessagePort } from 'node:worker_threads'
 import { messageOf } from '../base/errors.ts'
+import { whenFetched } from '../ledger/fetcher.ts'
 import type { Entry, Ledger } from '../ledger/index.ts'
 import { LEDGER_READ_ENTRIES } from '../ledger/limits.ts'
 import { REMOTE_READ_BYTES, REMOTE_READ_ENTRIES } from './limits.ts'
@@ -28,26 +29,32 @@ export function serveLedger(ledger: Ledger): { link: LedgerLink; close: () => vo
   const { port1, port2 } = new MessageChannel()
   const replied = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT))
   port1.on('message', (request: Request) => {
-    port1.postMessage(answer(ledger, request))
-    Atomics.store(replied, 0, 1)
-    Atomics.notify(replied, 0)
+    void whenFetched(
+      () => answer(ledger, request),
+      () => true,
+    )
+      .then(
+        (value): Reply => ({ value }),
+        (error: unknown): Reply => ({ error: messageOf(error) }),
+      )
+      .then((reply) => {
+        port1.postMessage(reply)
+        Atomics.store(replied, 0, 1)
+        return Atomics.notify(replied, 0)
+      })
   })
   return { link: { id: ledger.id, path: ledger.path, port: port2, replied }, close: () => port1.close() }
 }
 
-function answer(ledger: Ledger, request: Request): Reply {
-  try {
-    if (request.call !== 'entries') return { value: ledger[request.call]() }
-    const entries: Entry[] = []
-    let bytes = 0
-    for (const entry of ledger.entries(request.from, Math.min(request.count, LEDGER_READ_ENTRIES))) {
-      if (entry.type === 'batch') bytes += entry.data.length
-      if (entries.push(entry) === request.count || bytes >= REMOTE_READ_BYTES) break
-    }
-    return { value: entries }
-  } catch (error) {
-    return { error: messageOf(error) }
+function answer(ledger: Ledger, request: Request): unknown {
+  if (request.call !== 'entries') return ledger[request.call]()
+  const entries: Entry[] = []
+  let bytes = 0
+  for (const entry of ledger.entries(request.from, Math.min(request.count, LEDGER_READ_ENTRIES))) {
+    if (entry.type === 'batch') bytes += entry.data.length
+    if (entries.push(entry) === request.count || bytes >= REMOTE_READ_BYTES) break
   }
+  return entries
 }
 
 /** A read-only ledger whose calls block the calling thread until the main thread has answered. */

@@ -8,7 +8,9 @@ import { monotonicMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { openDerived } from '../derived/index.ts'
 import { snapshotHeader } from '../derived/snapshots.ts'
+import { whenFetched } from '../ledger/fetcher.ts'
 import type { Entry, Ledger } from '../ledger/index.ts'
+import type { RunStatus } from '../record/run-status.ts'
 import {
   FINAL_PASS_MS,
   FINAL_PASSES_MAX,
@@ -78,12 +80,12 @@ export class IndexSchedule {
     this.#unindexedBytes = 0
     this.#worker = import('./worker.ts')
       .then(({ indexInWorker }) => indexInWorker(ledger, { upTo, term, size: this.#size }, signal))
-      .catch((error) => {
-        if (!signal.aborted) this.#warn(error)
-      })
       .finally(() => {
         this.#worker = null
         this.#scale = storedScale(ledger)
+      })
+      .catch((error) => {
+        if (!signal.aborted) this.#warn(error)
       })
     return this.#worker
   }
@@ -104,14 +106,22 @@ export class IndexSchedule {
     if (monotonicMs() < this.#workerAt) backlogMax.bytes = SHORT_RUN_FINAL_BYTES
     try {
       // The first check spares loading the indexer and reading the backlog.
-      const covered =
-        this.#unindexedBytes > backlogMax.bytes
-          ? 0
-          : await (
-              await import('./index.ts')
-            ).indexLedger(ledger, { upTo, term, size, backlogMax, bundleFiles: null })
+      const indexer = this.#unindexedBytes > backlogMax.bytes ? null : await import('./index.ts')
+      const options = { upTo, term, size, backlogMax, bundleFiles: null }
+      const covered = await whenFetched(() => indexer?.indexLedger(ledger, options) ?? 0)
       if (covered >= upTo) return
       report(`too much is left to index at exit; for fast reads and all Parquet files, ${this.#remedy()}`)
+    } catch (error) {
+      this.#warn(error)
+    }
+  }
+
+  /** Writes run.parquet at the end of the run. The worker does so after each pass. */
+  async describe(status: RunStatus): Promise<void> {
+    if (this.#isDiskFull) return
+    try {
+      const { writeRunTable } = await import('./run-table.ts')
+      writeRunTable(dirname(this.#options.ledger.path), status)
     } catch (error) {
       this.#warn(error)
     }

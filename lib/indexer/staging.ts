@@ -24,6 +24,7 @@ import { crc32 } from '../base/crc32.ts'
 import { DERIVED_DIRECTORIES, filesIn, isDerivedName, type DerivedFile } from '../derived/files.ts'
 import { encodeManifest, MANIFEST_FILE, readManifest, type Manifest } from '../derived/manifest.ts'
 import type { Ledger } from '../ledger/index.ts'
+import { runTablePath } from '../ledger/run-paths.ts'
 import { INDEX_DISK_RESERVE_BYTES } from './limits.ts'
 
 const STAGING_PREFIX = 'tmp-'
@@ -98,6 +99,7 @@ export function recoverStaged(ledger: Ledger): void {
 export function removeDerived(runDir: string): boolean {
   const hadManifest = existsSync(join(runDir, MANIFEST_FILE))
   rmSync(join(runDir, 'derived'), { recursive: true, force: true })
+  rmSync(runTablePath(runDir), { force: true })
   removeUnlisted(runDir, new Set())
   for (const directory of DERIVED_DIRECTORIES.map((name) => join(runDir, name))) {
     if (isDirectory(directory) && readdirSync(directory).length === 0) rmdirSync(directory)
@@ -107,7 +109,7 @@ export function removeDerived(runDir: string): boolean {
 
 /** The Parquet files of an unreadable ledger may be the only usable copy of its points, so they stay. */
 export function setSegmentsAside(runDir: string, suffix: string): void {
-  for (const directory of ['points', 'superseded'].map((name) => join(runDir, name))) {
+  for (const directory of ['points', 'superseded', 'rows'].map((name) => join(runDir, name))) {
     if (isDirectory(directory)) renameSync(directory, directory + suffix)
   }
 }

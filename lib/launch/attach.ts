@@ -49,6 +49,7 @@ const STOPPING: readonly ErrorCode[] = [
   'LOCK_HELD',
   'NOT_READABLE',
   'NOT_WRITABLE',
+  'UNAVAILABLE',
 ]
 
 /** Identifies COMMAND among the lines of a batch script. */

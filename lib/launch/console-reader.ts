@@ -7,7 +7,9 @@
 import { closeSync, existsSync, openSync, readdirSync, readSync } from 'node:fs'
 import { join } from 'node:path'
 import { StringDecoder } from 'node:string_decoder'
-import { consolePath, ledgerPath } from '../ledger/run-paths.ts'
+import { cachePath, hasLedger, readPacked, type Head } from '../ledger/bucket-head.ts'
+import { download } from '../ledger/fetcher.ts'
+import { consolePath } from '../ledger/run-paths.ts'
 import { wallMs } from '../base/clock.ts'
 import { openAsItIs } from '../query/index.ts'
 import {
@@ -99,19 +101,19 @@ const voiceOf = (rank: number, source: Item['source']): number => 2 * rank + (so
 /** What was said, from the ledger and from the console of `--nproc`: each time what is new. */
 class Feed {
   private readonly dir: string
-  private readonly ledger: string
   private readonly texts = new Texts(undefined, true)
   /** By role. */
   private readonly consoles = new Map<string, ConsoleFile>()
 
   constructor(dir: string) {
     this.dir = dir
-    this.ledger = ledgerPath(dir)
+    // Only a run that was copied to a bucket has its output in files there.
+    if (readPacked<Head>(cachePath(dir, 'head'))?.header.hasConsole) download({ is: 'attachments', dir })
   }
 
   * read(): Generator<Item> {
     this.findConsoles()
-    if (existsSync(this.ledger) || this.consoles.size === 0) yield* this.ofLedger()
+    if (hasLedger(this.dir) || this.consoles.size === 0) yield* this.ofLedger()
     for (const file of this.consoles.values()) yield* file.read()
   }
 

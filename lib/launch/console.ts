@@ -66,8 +66,11 @@ export class Console {
   private drawnAt = 0
   private drawn: { stream: Stream; text: string } | null = null
 
-  /** `dir`: where the files go, which is there (consoleDir); null: there is no place for them. */
-  constructor(mode: ConsoleMode, nproc: number, dir: string | null) {
+  /**
+   * `dir`: where the files go, which is there (consoleDir); null: there is no place for them.
+   * `isInLedger`: the ranks record their lines themselves.
+   */
+  constructor(mode: ConsoleMode, nproc: number, dir: string | null, isInLedger = false) {
     this.mode = mode
     this.dir = dir
     const { stdout, stderr } = process
@@ -75,7 +78,7 @@ export class Console {
     const ranks = Array.from({ length: nproc }, (_, rank) => rank)
     this.logs = ranks.map((rank) => this.file(`rank-${rank}.log`))
     // The end of its last line may be missing, when a run goes on whose supervisor was killed.
-    this.collapsed = this.file('collapsed.jsonl', { newLine: true })
+    this.collapsed = isInLedger ? null : this.file('collapsed.jsonl', { newLine: true })
     const pipes = makePipes(2 * nproc)
     this.sources = ranks.flatMap((rank) => STREAMS.map((stream, i): Source => ({
       rank, stream, pipe: pipes?.[2 * rank + i] ?? null, socket: null,

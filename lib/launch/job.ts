@@ -178,7 +178,7 @@ export class Job {
     this.runs.started({ type: 'started', command: commandLine(wordsWithoutSecrets(command)), nproc })
     if (nproc !== null && mode !== 'raw') {
       const files = await consoleDir(await this.runDir(), this.options.role ?? undefined)
-      this.console = new Console(mode, nproc, files)
+      this.console = new Console(mode, nproc, files, child['RANKZERO_CAPTURE'] === '1')
     }
     this.workers = new Workers({
       command, nproc, onFailure, console: this.console,

@@ -94,7 +94,7 @@ export async function openAs(
 
 /** What the user asked for and cannot have stops COMMAND; what merely broke on our side does not. */
 const STOPPING: ReadonlySet<string> =
-  new Set(['COLLISION', 'LOCK_HELD', 'USAGE', 'NO_SUCH_RUN', 'NOT_WRITABLE'])
+  new Set(['COLLISION', 'LOCK_HELD', 'USAGE', 'NO_SUCH_RUN', 'NOT_WRITABLE', 'UNAVAILABLE'])
 
 interface Here {
   part: Part

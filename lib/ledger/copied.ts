@@ -5,7 +5,7 @@
  * pages of the database. Entries are only appended, so the faults are near the end: a table is behind the
  * other, or refers to pages that the copy lacks.
  */
-import { greatest } from '../base/extremes.ts'
+import { greatest, least } from '../base/extremes.ts'
 import { lastOf, lastReachable, Malformed, rowsFrom, type Cell, type Pages } from './btree.ts'
 import { COPY_CHECKED_ENTRIES } from './limits.ts'
 import type { Roots } from './schema.ts'
@@ -38,7 +38,10 @@ function lastOfBoth({ pages, roots }: Candidate): number {
 
 function contiguousFrom({ pages, roots }: Candidate, near: number): number {
   if (roots === null) return 0
-  let last = Math.max(0, near - COPY_CHECKED_ENTRIES)
+  // A ledger that continues a run of a bucket begins later.
+  const firsts = [roots.batches, roots.notes].map((root) => untilFault(rowsFrom(pages, root, 1)).next().value)
+  const first = least(firsts.flatMap((cell) => cell?.rowid ?? []))
+  let last = Math.max(first < Infinity ? first - 1 : 0, near - COPY_CHECKED_ENTRIES)
   const tables = [roots.batches, roots.notes].map((root) => untilFault(rowsFrom(pages, root, last + 1)))
   const heads = tables.map((rows) => rows.next().value)
   for (;;) {

@@ -14,6 +14,8 @@ import { closeSync, existsSync, openSync, statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { RankzeroError } from '../base/errors.ts'
 import { LEDGER_BUSY_MS } from './limits.ts'
+import { isBucketView } from './bucket-head.ts'
+import { afterChunks, BucketLedger, Chunks } from './bucket-ledger.ts'
 import { checkOf, type Check } from './check.ts'
 import { columnsOf, entriesOf, type BatchEntry, type Entry, type NoteEntry } from './entries.ts'
 import { noLocksIn, whyNoLocks } from './lockdb.ts'
@@ -32,6 +34,8 @@ export interface LedgerOptions {
   network?: boolean
   /** With `readonly`: its files may be of different moments (copied.ts). */
   isCopy?: boolean
+  /** For a new file that continues or copies another ledger: that one's metadata, with its ID. */
+  meta?: Readonly<Record<string, string>>
 }
 
 export interface Ledger {
@@ -72,6 +76,7 @@ const readOf = (crc: string): string => `
 export function openLedger(path: string, options: LedgerOptions = {}): Ledger {
   const readonly = options.readonly === true
   if (readonly && !existsSync(path)) {
+    if (isBucketView(dirname(path))) return new BucketLedger(path)
     throw new RankzeroError('LEDGER', `no ledger at ${path}`,
       'specify a run directory that contains ledger.sqlite',
       { detail: { path, errno: 'ENOENT' } })
@@ -87,7 +92,7 @@ export function openLedger(path: string, options: LedgerOptions = {}): Ledger {
     // A page that cannot be right is an error at once, not rows that are missing.
     db.exec('PRAGMA cell_size_check = ON')
     const network = !readonly && (options.network ?? isNetwork(dirname(path)))
-    if (!readonly) prepareFile(db, path, network)
+    if (!readonly) prepareFile(db, path, network, options.meta)
     const ledger = new SqliteLedger(db, path, versionIn(db, path))
     if (!readonly) written.set(path, ledger)
     return ledger
@@ -109,7 +114,7 @@ function createIfMissing(path: string): void {
   }
 }
 
-function prepareFile(db: Sqlite, path: string, network: boolean): void {
+function prepareFile(db: Sqlite, path: string, network: boolean, given?: LedgerOptions['meta']): void {
   db.exec(`PRAGMA page_size = ${PAGE_BYTES}`)
   // WAL needs memory shared by all readers, which a network file system does not give. There the writer is
   // alone with SQLite, and readers take no lock (unlocked.ts).
@@ -125,8 +130,8 @@ function prepareFile(db: Sqlite, path: string, network: boolean): void {
     if (pragma(db, 'schema_version') > 0) throw strange(path)
     db.exec(SCHEMA)
     const insert = db.prepare('INSERT INTO meta VALUES (?, ?)')
-    insert.run('ledger', randomBytes(16).toString('hex'))
-    insert.run('version', String(SCHEMA_VERSION))
+    const meta = { ledger: randomBytes(16).toString('hex'), ...given, version: String(SCHEMA_VERSION) }
+    for (const [key, value] of Object.entries(meta)) insert.run(key, value)
   }
   db.exec('COMMIT')
 }
@@ -160,6 +165,9 @@ class SqliteLedger implements Ledger {
   readonly #commit: Statement
   /** Null: this ledger has no checks. */
   readonly #check: Check | null
+  /** The entries up to this position are in a bucket. */
+  readonly #base: number
+  #chunks: Chunks | undefined
   #pos: number
   #term: number | null = null
   #open = true
@@ -167,7 +175,9 @@ class SqliteLedger implements Ledger {
   constructor(db: Sqlite, path: string, version: number) {
     this.#db = db
     this.path = path
-    this.id = idOf(path, this.meta())
+    const meta = this.meta()
+    this.id = idOf(path, meta)
+    this.#base = Number(meta['base'] ?? 0)
     const checked = version === SCHEMA_VERSION
     this.#check = checked ? checkOf(this.id) : null
     this.#batch = db.prepare(`INSERT INTO batches VALUES (?, ?, ?, ?, ?, ${checked ? '?, ' : ''}?)`)
@@ -182,7 +192,7 @@ class SqliteLedger implements Ledger {
   #last(): number {
     const last = (table: string): number =>
       Number(this.#db.prepare(`SELECT max(pos) AS pos FROM ${table}`).get()?.['pos'] ?? 0)
-    return Math.max(last('batches'), last('notes'))
+    return Math.max(last('batches'), last('notes'), this.#base)
   }
 
   append(entries: readonly EntryDraft[]): number {
@@ -206,6 +216,10 @@ class SqliteLedger implements Ledger {
   }
 
   entries(fromPos = 1, readAhead?: number): Generator<Entry> {
+    if (this.#base > 0 && fromPos <= this.#base) {
+      this.#chunks ??= new Chunks(dirname(this.path))
+      return afterChunks(this.#chunks, this.#base, (pos) => this.entries(pos, readAhead), fromPos, readAhead)
+    }
     const count = (): (given: number) => number => {
       const all = this.#count()
       return (given) => all - given

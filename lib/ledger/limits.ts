@@ -24,3 +24,15 @@ export const WAL_READ_FRAMES = 64
 export const COPY_CHECKED_ENTRIES = 64
 /** The search for the end of a torn table gives up after this many pages: a few full interior ones. */
 export const COPY_SEARCHED_PAGES = 4096
+/** A head, chunk or index of a bucket has at most this many bytes when it is decompressed. */
+export const PACKED_BYTES_MAX = 512 * KiB * KiB
+/** A scan downloads this many chunks at once at first, and twice as many each further time, up to a limit. */
+export const [CHUNKS_AHEAD, CHUNKS_AHEAD_MAX] = [32, 256]
+/** Decoded chunks that a reader keeps: a scan needs one, and a lookup during it another. */
+export const CHUNKS_KEPT = 4
+/** The thread that downloads has this long (ms) to start, and ends after this long without work. */
+export const [FETCHER_START_MS, FETCHER_IDLE_MS] = [60_000, 30_000]
+/** A process asks a bucket for changes at most this often (ms), and for at most this share of its time. */
+export const [REFRESH_MS, REFRESH_SHARE] = [3000, 1 / 5]
+/** Work that cannot go on without the bucket tries again after this time (ms). */
+export const FETCH_RETRY_MS = 5000

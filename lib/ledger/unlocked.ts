@@ -8,11 +8,13 @@
  * how far they go is read as of one commit, and what the writer moved meanwhile is read again.
  */
 import { existsSync, renameSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { greatest } from '../base/extremes.ts'
 import { monotonicMs, sleepSync } from '../base/clock.ts'
 import { messageOf, RankzeroError } from '../base/errors.ts'
 import { LEDGER_BUSY_MS, LEDGER_TORN_MS } from './limits.ts'
 import { indexRows, lastOf, Malformed, rowsFrom, type Cell } from './btree.ts'
+import { afterChunks, Chunks } from './bucket-ledger.ts'
 import { checkOf, type Check } from './check.ts'
 import { consistentPart, survey, untilFault, type Candidate, type Consistent } from './copied.ts'
 import { entriesOf, passes, type Entry } from './entries.ts'
@@ -37,6 +39,9 @@ export class UnlockedLedger {
   /** Position of an entry that is committed, as are all before it. */
   #last = 0
   #strays = 0
+  /** The entries up to this position are in a bucket. */
+  readonly #base: number
+  #chunks: Chunks | undefined
 
   /** `isCopy`: its files may be of different moments. @throws RankzeroError LEDGER, DAMAGED. */
   constructor(path: string, isCopy = false) {
@@ -46,7 +51,9 @@ export class UnlockedLedger {
     try {
       const { roots, version } = this.#snapshot((view) => tablesOf(path, view))
       this.#roots = roots
-      this.id = idOf(path, this.meta())
+      const meta = this.meta()
+      this.id = idOf(path, meta)
+      this.#base = Number(meta['base'] ?? 0)
       this.#check = version === SCHEMA_VERSION ? checkOf(this.id) : null
     } catch (error) {
       this.close()
@@ -55,6 +62,10 @@ export class UnlockedLedger {
   }
 
   entries(fromPos = 1, readAhead?: number): Generator<Entry> {
+    if (this.#base > 0 && fromPos <= this.#base) {
+      this.#chunks ??= new Chunks(dirname(this.path))
+      return afterChunks(this.#chunks, this.#base, (pos) => this.entries(pos, readAhead), fromPos, readAhead)
+    }
     const from = (pos: number, limit: number): SqlRow[] => this.#from(pos, limit)
     return entriesOf({ count: () => this.#count(), from }, this.#check, fromPos, readAhead)
   }

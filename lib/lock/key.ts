@@ -32,6 +32,8 @@ export interface KeyRequest {
   stopped?: () => boolean
   /** Hosts that share no lock directory know of each other by these. Null: there are none. */
   servers?: Etcd | null
+  /** Claims the key in the run's bucket, and returns who holds it there instead. Never rejects. */
+  elsewhere?: ((claim: Pick<Holder, 'project' | 'key' | 'run' | 'job'>) => Promise<Holder | null>) | undefined
   /** They gave the key to another run, for good. `wasOurs`: after this one, which trackers may know by it. */
   lost?: (holder: Holder, wasOurs: boolean) => void
   /** The key is surely ours again (''), or it is not, and why. */
@@ -63,7 +65,7 @@ export async function acquireKey(request: KeyRequest): Promise<KeyHold> {
   let told = ''
   const rests: Rests = new Map()
   for (let suffix = 2, own = 0; ;) {
-    const got = await tryKey(request, key, rests)
+    const got = await unlessElsewhere(await tryKey(request, key, rests), request)
     if ('hold' in got) return got.hold
     const { holder } = got
     // Two looks must agree: a candidate holds the lock for an instant while it looks, and a new holder needs
@@ -146,6 +148,14 @@ async function tryKey(request: KeyRequest, key: string, rests: Rests): Promise<T
 }
 
 type Tried = { hold: KeyHold } | { holder: Holder | null }
+
+async function unlessElsewhere(got: Tried, { elsewhere, project, run, job }: KeyRequest): Promise<Tried> {
+  if (!('hold' in got) || elsewhere === undefined) return got
+  const holder = await elsewhere({ project, key: got.hold.key, run, ...job === undefined ? {} : { job } })
+  if (holder === null) return got
+  await got.hold.end()
+  return { holder }
+}
 
 const domainsOf = ({ project, domains = [] }: KeyRequest): string[] => [project, ...domains]
 const nameOf = (domain: string, key: string): string =>

@@ -14,7 +14,14 @@ import { isFirst, type Where } from './where.ts'
 import type { Continuation } from '../record/run-state.ts'
 
 /** The errors that init() throws. After any other, training goes on. */
-const REFUSALS: readonly string[] = ['USAGE', 'NO_SUCH_RUN', 'COLLISION', 'NOT_READABLE', 'NOT_WRITABLE']
+const REFUSALS: readonly string[] = [
+  'USAGE',
+  'NO_SUCH_RUN',
+  'COLLISION',
+  'NOT_READABLE',
+  'NOT_WRITABLE',
+  'UNAVAILABLE',
+]
 
 export interface Attached {
   meeting: string

@@ -94,7 +94,7 @@ function start(options: InitOptions): Run {
       + 'Call init() in the main thread first, or pass rank: 0 and worldSize: 1 for a separate run.')
     return new SilentRun({ ...identity, node: who.node }, close)
   }
-  const { dir } = readSettings({}, env, () => {})
+  const { dir } = readSettings({ dir: options.dir }, env, () => {})
   const me = { ...withMesh(who, options), env: withoutEndedRun(env, dir, say) }
   const key = sharedKey(me, options)
   const where = whereTo(me, owner, key)

@@ -1,5 +1,5 @@
 /** Opens a run of this process: its journal, who looks after the agent, its first record. */
-import { isAbsolute, resolve } from 'node:path'
+import { isAbsolute } from 'node:path'
 import { wallMs } from '../base/clock.ts'
 import { messageOf, RankzeroError } from '../base/errors.ts'
 import { newInstanceId, openJournal, pidNamespace } from '../journal/index.ts'
@@ -101,7 +101,7 @@ export function openChild(who: Who, owner: Owner, options: InitOptions): WorkerR
   const { env, node, say } = who
   const cli = findCli(env, say)
   const { rank, worldSize, localRank, meeting, instance, role, pool } = owner
-  const dir = owner.dir || pathOf(env.RANKZERO_DIR || 'rankzero')
+  const dir = owner.dir || findSetting('dir', { env, onInvalid: () => {} }).value
   const job = owner.job || meeting
   const origin: Origin = {
     ...originOf(who, dir, cli), meeting, run: null, rank, worldSize, localRank, ...role && { jobRole: role },
@@ -128,8 +128,6 @@ export function openChild(who: Who, owner: Owner, options: InitOptions): WorkerR
   setOpenRun({ named: undefined, dir: () => opened.dir, isChild: true })
   return opened
 }
-
-const pathOf = (dir: string): string => isAbsolute(dir) ? dir : resolve(dir)
 
 /** What is told of any process. */
 function originOf(

@@ -84,6 +84,8 @@ export interface InitOptions<Config extends object = Readonly<Record<string, unk
   group?: string
   /** Free-text description of the run. */
   notes?: string
+  /** Directory or `s3://BUCKET/PREFIX` of the runs. Defaults to `RANKZERO_DIR`, or `./rankzero`. */
+  dir?: string
   /**
    * Whether to record stdout and stderr as text, which trackers also receive. By default, they are recorded
    * under `rankzero run`, only for the console and the Logs tab.

@@ -5,6 +5,7 @@
 import { readEndpoint, readStatus } from '../backend/local.ts'
 import { ledgerPath } from '../ledger/run-paths.ts'
 import { RankzeroError } from '../base/errors.ts'
+import { refreshRun } from '../ledger/fetcher.ts'
 import { openLedger, type Ledger } from '../ledger/index.ts'
 import { mayBeTorn, warnGaps, warnIncomplete, whyIncomplete } from './copy.ts'
 
@@ -21,6 +22,7 @@ export function openToRead(dir: string): Ledger {
 
 /** Warns if the directory is an incomplete copy. @throws RankzeroError LEDGER, DAMAGED. */
 export function openAsItIs(dir: string): Ledger {
+  refreshRun(dir)
   const status = readStatus(dir)
   warnIncomplete(dir, whyIncomplete(dir, status))
   warnGaps(dir, status)

@@ -55,3 +55,5 @@ export const RANGES_TOLD_MAX = 4
 export const STATUS_LIVE_MS = 30_000
 /** A longer span of the step index (entries) is read from segments, not from the ledger. */
 export const STEP_SPAN_ENTRIES_MAX = 8192
+/** An edit waits this long (ms) for other edits of the same run, each of which syncs one small file. */
+export const EDIT_LOCK_MS = 15_000

@@ -4,10 +4,13 @@
  * In: a ledger, and what is known of it up to an entry. Out: its records.
  * Invariant: nothing beyond that entry is seen, so the same reading gives the same records at any time.
  */
+import { dirname } from 'node:path'
+import { filesInBucket } from '../derived/bucket-files.ts'
 import { isBundle } from '../derived/bundles.ts'
 import { openDerived } from '../derived/index.ts'
 import { readSegment, segmentsIn } from '../derived/segment-reader.ts'
 import { SEGMENTS, type SegmentExtent } from '../derived/segment-schema.ts'
+import { downloadFor } from '../ledger/fetcher.ts'
 import type { Ledger } from '../ledger/index.ts'
 import type { Members } from '../state/membership/members.ts'
 import type { TakeRows } from '../state/rows/row-stream.ts'
@@ -47,6 +50,11 @@ export function* collect(
   const section = derived?.section(SEGMENTS)
   const isWanted = (extent: SegmentExtent): boolean =>
     extent.last >= within.first && extent.first <= within.last && mayHaveSteps(extent, collector)
+  if (derived && section && filesInBucket(dirname(ledger.path)).size > 0) {
+    const wanted = [...segmentsIn(derived, section.data, isWanted)].filter(isWanted)
+    yield* downloadFor(wanted.map((one) => () =>
+      isBundle(one) || readSegment(derived, one, members, collector)))
+  }
   for (const segment of section ? segmentsIn(derived!, section.data, isWanted) : []) {
     if (segment.first > within.last) return
     if (!isWanted(segment)) continue

@@ -7,7 +7,9 @@
 import { existsSync, lstatSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { readEndpoint, readStatus } from '../backend/local.ts'
-import { errnoOf, RankzeroError } from '../base/errors.ts'
+import { isBucketDir, isBucketRun, isBucketUrl, localDirOf } from '../base/bucket-dir.ts'
+import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
+import { refreshRuns } from '../ledger/fetcher.ts'
 import { unusedPath } from '../lock/resume.ts'
 import { isRunId } from '../record/run-id.ts'
 import { withLabels, type Labels } from './labels.ts'
@@ -49,6 +51,12 @@ function idOf(dir: string): string {
  * @param isKnown Whether a directory was a run and has not changed since, which saves looking into it.
  */
 export function listRuns(dir: string, isKnown?: (path: string) => boolean): FoundRun[] {
+  refreshRuns(dir)
+  return listLocalRuns(dir, isKnown)
+}
+
+/** Like `listRuns`, but it does not ask a bucket for changes. */
+export function listLocalRuns(dir: string, isKnown?: (path: string) => boolean): FoundRun[] {
   const parent = resolve(dir)
   let names: string[]
   try {
@@ -90,13 +98,26 @@ function isSecondName(path: string): boolean {
 }
 
 /**
- * RUN is a run ID, a run directory, `latest`, a unique prefix or suffix of an ID, a key, or a unique name.
+ * RUN is a run ID, a run directory or its URL, `latest`, a unique prefix or suffix of an ID, a key, or a
+ * unique name.
  * @throws RankzeroError NO_SUCH_RUN, naming what is there; USAGE, naming what it may mean; NOT_READABLE.
  */
 export function findRun(dir: string, run = 'latest'): FoundRun {
+  if (isBucketUrl(run)) return findRun(parentInBucket(run), basename(run))
+  if (run === 'latest' || isRunId(run)) refreshRuns(dir, run)
+  else if (isBucketRun(run) && isRunId(basename(run))) refreshRuns(dirname(run), basename(run))
   const found = atPath(dir, run) ?? amongRuns(dir, run)
   mustBeReadable(found.dir)
   return found
+}
+
+function parentInBucket(url: string): string {
+  try {
+    return localDirOf(dirname(url))
+  } catch (error) {
+    throw new RankzeroError('USAGE', `cannot use ${url}: ${messageOf(error)}`,
+      'specify s3://BUCKET/PREFIX/RUN')
+  }
 }
 
 function atPath(dir: string, run: string): FoundRun | null {
@@ -107,7 +128,7 @@ function atPath(dir: string, run: string): FoundRun | null {
 }
 
 function amongRuns(dir: string, run: string): FoundRun {
-  const runs = listRuns(dir)
+  const runs = run === 'latest' ? listLocalRuns(dir) : listRuns(dir)
   const found = run === 'latest' ? runs.at(-1) : byWord(run, runs, resolve(dir))
   if (found !== undefined) return found
   if (runs.length === 0) throw noRuns(dir)
@@ -169,7 +190,7 @@ export function soleMeaning(word: string, all: readonly Meaning[], parent: strin
 }
 
 export function noRuns(dir: string): RankzeroError {
-  const what = statSync(dir, { throwIfNoEntry: false }) === undefined ? 'no such directory:' : 'no runs in'
+  const what = existsSync(dir) || isBucketDir(dir) ? 'no runs in' : 'no such directory:'
   return new RankzeroError('NO_SUCH_RUN', `${what} ${resolve(dir)}`,
     'set --dir or RANKZERO_DIR to the directory that contains the runs')
 }

@@ -2,7 +2,7 @@
 import { readEndpoint, readStatus } from '../backend/local.ts'
 import { fingerprintOf } from './catalog/fingerprint.ts'
 import { Catalog } from './catalog/index.ts'
-import { hasUnreadableEdits, readEdits } from './edits.ts'
+import { hasUnreadableEdits, readEdits } from '../query/edits.ts'
 import { CATALOG_RUNS_MIN } from './limits.ts'
 
 export interface Labels {

@@ -18,8 +18,6 @@ export const FILTER_CHARS_MAX = 2000
 export const FILTER_DEPTH_MAX = 64
 /** Names and values are cut to this length (characters) in messages, and longer names get no suggestion. */
 export const FILTER_QUOTED_CHARS_MAX = 120
-/** An edit waits this long (ms) for other edits of the same run, each of which syncs one small file. */
-export const EDIT_LOCK_MS = 15_000
 /**
  * A file that changed less than this long ago (ms) could change again within the same timestamp, so its run
  * is not cached yet. Linux advances file times every 10 ms at most; Lustre and FAT keep whole seconds.

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { readStatus } from '../backend/local.ts'
 import { wallMs } from '../base/clock.ts'
+import { BUCKET_SILENT_MS } from '../base/limits.ts'
 import { processAlive } from '../launch/processes.ts'
 import { isHeld, isNetwork } from '../ledger/index.ts'
 import { PICTURE_FRESH_MS } from '../launch/limits.ts'
@@ -10,7 +11,7 @@ import { incompleteWarning, isCopy, warnIncomplete, whyIncomplete } from '../que
 import {
   GOOD_HEALTH, NO_BOOKS, type MemberStatus, type ProcessStatus, type RunStatus,
 } from '../record/run-status.ts'
-import { readEdits, withEdits } from './edits.ts'
+import { readEdits, withEdits } from '../query/edits.ts'
 import { mayRead, mayWrite } from './permissions.ts'
 import { nameOf, parentOf, type FoundRun } from './find-run.ts'
 
@@ -44,6 +45,7 @@ export function lookAt(found: FoundRun, picture = readStatus(found.dir)): ShownS
     ...edited, dir: found.dir, findings: picture?.findings ?? [],
     ...lacking !== null && { incomplete: incompleteWarning(lacking) },
   }
+  if (status.bucket !== undefined) return inBucket(found, status)
   const processes = status.processes
     .map((one) => ({ ...one, alive: one.pid === 0 ? null : processAlive(one) }))
   const ageMs = Math.max(0, wallMs() - status.updatedAt)
@@ -75,6 +77,16 @@ export function lookAt(found: FoundRun, picture = readStatus(found.dir)): ShownS
   const others = processes.some(({ role, host }) => role === 'agent' && host !== status.host)
   if (others && ageMs < WATCH_GIVE_UP_NODES_MS) return { ...seen, state: 'recovering' }
   return { ...seen, state: 'interrupted', members: membersNow(status), remedy: syncOf(found) }
+}
+
+/** Its processes are on another machine, or were, so only its commits tell whether it lives. */
+function inBucket(found: FoundRun, status: RunStatus & Pick<ShownStatus, 'findings'>): ShownStatus {
+  const seen = { ...status, processes: status.processes.map((one) => ({ ...one, alive: null })) }
+  if (status.state === 'ended' || wallMs() - (status.bucket?.heardAt ?? 0) < BUCKET_SILENT_MS) return seen
+  const members = status.members.map((one) => one.state === 'live' ? { ...one, state: 'gone' } : one)
+  const health = { ...GOOD_HEALTH, ...status.health, lag: null, stragglers: [], hang: null }
+  const remedy = `rankzero sync ${found.run} --dir ${status.bucket?.url}`
+  return { ...seen, state: 'interrupted', members, health, remedy }
 }
 
 /** A trainer that lives starts an agent when it misses one. */

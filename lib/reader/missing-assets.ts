@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { readStatus } from '../backend/local.ts'
+import { isBucketRun } from '../base/bucket-dir.ts'
 import { plural } from '../base/terminal.ts'
 import { isCopy } from '../query/copy.ts'
 import type { RunStatus } from '../record/run-status.ts'
@@ -11,7 +12,7 @@ import { mayRead } from './permissions.ts'
 
 /** What is missing and how to get it; null if nothing is, or if the directory is the original. */
 export function missingAssets(dir: string, status: RunStatus | null): string | null {
-  if (status?.assets === undefined) return null
+  if (status?.assets === undefined || isBucketRun(dir)) return null
   const [here, there] = [join(dirname(dir), '.assets'), join(dirname(status.dir), '.assets')]
   if ((here === there && !isCopy(dir, status)) || !mayRead(here)) return null
   const absent = status.assets.newest.filter(

@@ -6,6 +6,7 @@
  */
 import { wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
+import { rethrowFromBucket } from '../ledger/fetcher.ts'
 import { durationAt } from '../record/duration.ts'
 import { uniqueNames } from '../record/role-names.ts'
 import type { LedgerStatus } from '../query/status/status-of-ledger.ts'
@@ -13,7 +14,7 @@ import type { BooksStatus, RoleStatus, RunStatus } from '../record/run-status.ts
 import type { LastValue } from './catalog/core-packed.ts'
 import { fingerprintOf, type Fingerprint } from './catalog/fingerprint.ts'
 import type { ListedRun } from './core-filter-fields.ts'
-import { hasUnreadableEdits } from './edits.ts'
+import { hasUnreadableEdits } from '../query/edits.ts'
 import { lookAt, type ShownStatus } from './live-status.ts'
 import { mustBeReadable } from './permissions.ts'
 import type { FoundRun } from './find-run.ts'
@@ -51,6 +52,7 @@ export async function readRun(found: FoundRun, viewer: Viewer): Promise<Reading>
     mustBeReadable(found.dir)
     return readingOf(found, await viewer.picture(), viewer.isDegraded ? null : fingerprint)
   } catch (error) {
+    rethrowFromBucket(error)
     return unreadable(found, error)
   }
 }
@@ -61,6 +63,7 @@ export function readRunSync(found: FoundRun, viewer: Viewer, Reader: typeof Ledg
     mustBeReadable(found.dir)
     return readingOf(found, viewer.pictureSync(Reader), viewer.isDegraded ? null : fingerprint)
   } catch (error) {
+    rethrowFromBucket(error)
     return unreadable(found, error)
   }
 }

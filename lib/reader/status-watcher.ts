@@ -5,9 +5,9 @@
  * Invariants: who may read the ledger sees the run, also without `status.json`; a metric that is wanted is
  * there, however many the run has.
  */
-import { existsSync } from 'node:fs'
 import { readStatus } from '../backend/local.ts'
-import { ledgerPath } from '../ledger/run-paths.ts'
+import { hasLedger } from '../ledger/bucket-head.ts'
+import { refreshRun, rethrowFromBucket } from '../ledger/fetcher.ts'
 import { monotonicMs, wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { SNAPSHOT_METRICS_MIN } from '../state/limits.ts'
@@ -39,6 +39,7 @@ export class Viewer {
 
   /** Null: there is none yet, and nothing in the ledger. */
   async picture(): Promise<RunStatus | null> {
+    refreshRun(this.#found.dir)
     const picture = readStatus(this.#found.dir)
     if (!this.#needsLedger(picture)) return this.#merged(picture, null)
     const { LedgerStatus } = await import('../query/status/status-of-ledger.ts')
@@ -47,12 +48,13 @@ export class Viewer {
 
   /** Like `picture`, for a caller that has already loaded the code that reads ledgers. */
   pictureSync(Reader: typeof LedgerStatus): RunStatus | null {
+    refreshRun(this.#found.dir)
     const picture = readStatus(this.#found.dir)
     return this.#merged(picture, this.#needsLedger(picture) ? this.#read(Reader) : null)
   }
 
   #needsLedger(picture: RunStatus | null): boolean {
-    if (picture === null) return existsSync(ledgerPath(this.#found.dir))
+    if (picture === null) return hasLedger(this.#found.dir)
     return (this.#wanted !== null && isCut(picture)) || (this.#listsAll && picture.omitted !== undefined)
   }
 
@@ -70,6 +72,7 @@ export class Viewer {
       return (this.#ledger ??= new Reader(this.#found.dir, this.#listsAll)).read()
     } catch (error) {
       this.#ledger = null
+      rethrowFromBucket(error)
       return unknown(this.#found, messageOf(error))
     }
   }

@@ -34,6 +34,11 @@ export interface RunStatus {
   damages?: string[]
   /** How many entries the ledger had, and which file it was. Absent in files of earlier versions. */
   ledger?: { entries: number; inode: string; stamp?: string }
+  /**
+   * Set if the run is read from a bucket, which has so many ledger entries. `heardAt`: when its aggregator
+   * last committed there; absent if it has stopped.
+   */
+  bucket?: { url: string; entries: number; heardAt?: number }
   /** Where the run was continued although a part of its history was missing; absent if nowhere. */
   gaps?: string[]
   /** How many of the admitted points the rewinds in force have superseded; absent if none. */

@@ -73,9 +73,12 @@ export class Bucket {
     return { key, size: Number(size ?? 0), etag: unquoted(etag), modified: Date.parse(modified) }
   }
 
-  /** All objects whose key begins with `prefix`. One page of 1,000 is in memory at a time. */
-  async* list(prefix: string): AsyncGenerator<S3Object> {
-    const query = { 'list-type': '2', 'encoding-type': 'url', prefix }
+  /** The objects whose key begins with `prefix` and sorts after `after`, in pages of up to 1,000. */
+  async* list(prefix: string, after = '', pageSize = Infinity): AsyncGenerator<S3Object> {
+    const query = {
+      'list-type': '2', 'encoding-type': 'url', prefix, ...after !== '' && { 'start-after': after },
+      ...pageSize < 1000 && { 'max-keys': String(pageSize) },
+    }
     for await (const page of this.pages('', query, { 'continuation-token': 'NextContinuationToken' })) {
       const isEncoded = textOf(page, 'EncodingType') === 'url'
       for (const entry of elementsOf(page, 'Contents')) {

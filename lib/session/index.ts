@@ -8,7 +8,9 @@
  */
 import { Mutex } from 'async-mutex'
 import { RankzeroError } from '../base/errors.ts'
-import { acquireKey, collision, type Etcd, type Holder, type KeyHold } from '../lock/index.ts'
+import {
+  acquireKey, collision, type Etcd, type Holder, type KeyHold, type KeyRequest,
+} from '../lock/index.ts'
 import { checkTransition, type SessionState } from './core-session.ts'
 import type { FinalStatus } from './core-status.ts'
 
@@ -47,6 +49,7 @@ export interface SessionOptions {
   waiting: (holder: Holder) => void
   /** Null: the lock directory is all that guards a key. */
   lockServers: Etcd | null
+  elsewhere?: KeyRequest['elsewhere']
   /** Another run may have the key by now, and why; '': it is surely ours again. */
   unsure: (why: string) => void
 }

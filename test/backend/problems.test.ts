@@ -83,8 +83,8 @@ it('a blocked backend keeps the valid settings of its run for sync', () => {
 })
 
 it.each(SETTING_NAMES.filter((name) => settingOf(name).kind.type === 'path'))('%s refuses a URL', (name) => {
-  const env = { [settingOf(name).env[0]!]: 'gs://bucket/logs' }
-  expect(() => findSetting(name, { env })).toThrow(/'gs:\/\/bucket\/logs': a URL, but only local paths/)
+  const env = { [settingOf(name).env[0]!]: 'hdfs://bucket/logs' }
+  expect(() => findSetting(name, { env })).toThrow(/'hdfs:\/\/bucket\/logs': a URL, but only local paths/)
 })
 
 describe('W&B', () => {

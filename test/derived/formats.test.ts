@@ -15,6 +15,7 @@ import { openDerived } from '../../lib/derived/index.ts'
 import { PARTS } from '../../lib/indexer/parts.ts'
 import { pyramidPart } from '../../lib/indexer/pyramid.ts'
 import type { Entry } from '../../lib/ledger/index.ts'
+import { decodeTable } from '../bucket/kit.ts'
 import { indexInPasses, ledgerWith } from '../indexer/indexed.ts'
 
 /** `randomRun` with the seeds 1 to 6, stored so that changes to the generator do not matter. */
@@ -26,8 +27,9 @@ const GOLDEN = join(import.meta.dirname, 'formats.json')
 const small = pyramidPart({ recordsMin: 1, bucketPoints: 4, blockBuckets: 4 })
 const parts = PARTS.map((part) => (part.key === small.key ? small : part))
 
-/** Without what differs between runs of the test, or between versions of Node. */
-function contentsOf(section: string, bytes: Uint8Array): Uint8Array | string {
+/** Without what differs between runs of the test, or between versions of Node and its zlib. */
+async function contentsOf(section: string, path: string, bytes: Uint8Array): Promise<Uint8Array | string> {
+  if (path.startsWith('rows/')) return inspect(await decodeTable(bytes), { maxArrayLength: null })
   if (section === 'snapshots') return bytes.subarray(bytes.indexOf('\n'.charCodeAt(0), 4))
   if (section !== 'streams') return bytes
   return JSON.stringify(deserialize(bytes), (_, value: unknown) =>
@@ -45,8 +47,9 @@ test('a section that changes has a new version', async () => {
     const derived = openDerived(ledger)!
     for (const [name, hash] of hashes) {
       const { data } = derived.manifest.sections[name]!
-      hash.update(JSON.stringify(data, (key, value: unknown) => (/^(crc|bytes)$/.test(key) ? 0 : value)))
-      for (const file of filesIn(data)) hash.update(contentsOf(name, derived.read(file)!))
+      const varying = name === 'rows' ? /^(crc|bytes|offset)$/ : /^(crc|bytes)$/
+      hash.update(JSON.stringify(data, (key, value: unknown) => (varying.test(key) ? 0 : value)))
+      for (const file of filesIn(data)) hash.update(await contentsOf(name, file.file, derived.read(file)!))
     }
     ledger.close()
   }

@@ -20,7 +20,7 @@ export function readsOf(ledger: Ledger): string {
 /** The files below a run's derived directories, and their subdirectories. */
 export const derivedNames = (dir: string): string[] =>
   readdirSync(dir, { recursive: true, encoding: 'utf8' })
-    .filter((name) => /^(derived|points|superseded)\//.test(name))
+    .filter((name) => /^(derived|points|superseded|rows)\//.test(name))
     .sort()
 
 /** Differs after any write to a derived file. */

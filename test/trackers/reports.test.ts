@@ -288,8 +288,8 @@ it.each([
   ['run', '--dir'],
   ['sync', '--from'],
   ['drill', '--dir'],
-])('%s %s refuses a bucket URL', async (command, flag) => {
-  const done = await place.run([command, flag, 'gs://bucket/x', ...(command === 'run' ? ['--', 'true'] : [])])
+])('%s %s refuses a URL', async (command, flag) => {
+  const done = await place.run([command, flag, 'ftp://host/x', ...(command === 'run' ? ['--', 'true'] : [])])
   expect([done.code, done.stderr]).toEqual([2, expect.stringContaining('only local paths')])
-  expect(existsSync(join(place.root, 'gs:'))).toBe(false)
+  expect(existsSync(join(place.root, 'ftp:'))).toBe(false)
 })

@@ -1,12 +1,8 @@
 /** A real S3 server behind a proxy that counts and disturbs calls, and machines that use it. */
 import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs'
-import { createServer, request, type IncomingMessage, type ServerResponse } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import { buffer } from 'node:stream/consumers'
 import { expect, onTestFinished } from 'vitest'
 import { keep, type NewVersion } from '../../lib/artifact/registry.ts'
 import { RemoteArtifacts } from '../../lib/reader/artifacts/remote.ts'
@@ -15,40 +11,21 @@ import { said } from '../artifact/kit.ts'
 import { filesIn, withRegistry } from '../artifact/versions.ts'
 import { envOf, VENV_PYTHON } from '../python/kit.ts'
 import { Place, type Started } from '../scenario/harness.ts'
+import { S3Proxy } from './s3-proxy.ts'
 import { S3Server, type S3Kind } from './s3-server.ts'
+
+export type { Call } from './s3-proxy.ts'
 
 export const URI = 's3://models/team'
 
-export interface Call {
-  /** The method and the path with its query. */
-  line: string
-  headers: IncomingMessage['headers']
-  body: Buffer
-}
-
-export class Lab {
+export class Lab extends S3Proxy {
   readonly root = new Place()
   readonly server: S3Server
   bucket!: Bucket
-  /** The blobs and parts that the server has been sent. */
-  readonly uploads: { what: string; bytes: number }[] = []
-  /** Sees each call before the server does, and may change or delay it. With `true`, it is dropped. */
-  before: (call: Call) => unknown = () => false
-  /** Sees each call after the server has answered. With `true`, the answer breaks off in its middle. */
-  after: (call: Call) => unknown = () => false
-  /** A status with which the proxy itself answers a call, or null to pass it on. */
-  answer: (call: Call) => number | null = () => null
-  /** Added to every answer. */
-  headers: Record<string, string> = {}
-  /** Calls that have not ended yet. */
-  busy = 0
   private readonly places = [this.root]
-  private readonly proxy = createServer((asked, answer) => {
-    this.busy++
-    void this.pass(asked, answer).catch(() => answer.destroy()).finally(() => this.busy--)
-  })
 
   constructor(kind?: S3Kind) {
+    super()
     this.server = new S3Server(this.root.root, kind)
   }
 
@@ -58,20 +35,19 @@ export class Lab {
     mkdirSync(data)
     if (diskBytes) execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${diskBytes}`, 'rz', data])
     onTestFinished(async () => {
-      this.proxy.close().closeAllConnections()
+      this.close()
       await this.server.kill()
       if (diskBytes) execFileSync('umount', [data])
       for (const place of this.places) place.dispose()
     })
     await this.server.start()
     this.bucket = await this.server.bucket('models')
-    await once(this.proxy.listen(0, '127.0.0.1'), 'listening')
-    return this
+    return this.listen(this.server.url)
   }
 
   machine(env: NodeJS.ProcessEnv = {}): Machine {
-    const proxy = `http://127.0.0.1:${(this.proxy.address() as AddressInfo).port}`
-    const made = new Machine({ ...this.server.env, AWS_ENDPOINT_URL_S3: proxy, RANKZERO_S3_URL: URI, ...env })
+    const own = { AWS_ENDPOINT_URL_S3: this.url, RANKZERO_S3_URL: URI }
+    const made = new Machine({ ...this.server.env, ...own, ...env })
     this.places.push(made)
     return made
   }
@@ -87,25 +63,6 @@ export class Lab {
   async fetched(reference: string): Promise<Record<string, string>> {
     const reader = this.machine()
     return filesIn((await reader.remote.get(reference, join(reader.root, 'out'))).out)
-  }
-
-  private async pass(asked: IncomingMessage, answer: ServerResponse): Promise<void> {
-    const { method, url: path, headers } = asked
-    const call = { line: `${method} ${path}`, headers, body: await buffer(asked) }
-    if (await this.before(call) === true) throw new Error('dropped')
-    const status = this.answer(call)
-    if (status !== null) return void answer.writeHead(status, this.headers).end()
-    const what = /^PUT .*sha256\/([^&]+)/.exec(call.line)?.[1]
-    if (what !== undefined) this.uploads.push({ what, bytes: call.body.length })
-    const got = await new Promise<IncomingMessage>((done, fail) => {
-      request(this.server.url, { method, path, headers }, done).on('error', fail).end(call.body)
-    })
-    const body = await buffer(got)
-    const isCut = await this.after(call) === true
-    if (isCut && body.length === 0) throw new Error('dropped')
-    answer.writeHead(got.statusCode!, { ...got.headers, ...this.headers })
-    if (isCut) answer.write(body.subarray(0, body.length / 2), () => answer.socket?.end())
-    else answer.end(body)
   }
 }
 

@@ -35,6 +35,14 @@ export function condaProgram(name: string, version: string, program: string): st
   return path
 }
 
+export async function minioProgram(): Promise<string> {
+  let program = ''
+  await exclusive(join(CACHE, 'minio'), () => {
+    program = condaProgram('minio-server', '2025.01.20.14.49.07', 'minio')
+  })
+  return program
+}
+
 export type S3Kind = 'versitygw' | 'minio'
 
 export class S3Server {
@@ -77,7 +85,7 @@ export class S3Server {
   }
 
   private async startMinio(): Promise<void> {
-    const program = condaProgram('minio-server', '2025.01.20.14.49.07', 'minio')
+    const program = await minioProgram()
     const env = {
       HOME: join(this.data, '..'), MINIO_ROOT_USER: KEY, MINIO_ROOT_PASSWORD: SECRET, MINIO_BROWSER: 'off',
       // It would ask its makers for a newer version.

@@ -50,17 +50,20 @@ export async function learnEtagForm(store: Store): Promise<void> {
 }
 
 function unsupported({ bucket, uri }: Store, what: string): RankzeroError {
+  const options = { detail: { isUnsupported: true } }
   if (bucket.connection.vendor === 'google') {
     return new RankzeroError(
       'STORAGE',
       `${uri} is on Google Cloud Storage, whose conditional writes use generation numbers instead of ` +
         'ETags, so rankzero cannot upload to it safely',
       'use a server that supports If-Match on PUT, such as Amazon S3, MinIO or Ceph',
+      options,
     )
   }
   return new RankzeroError(
     'STORAGE',
     `the server of ${uri} ${what}, so two writers could lose versions`,
     'update the server, or use one that supports conditional writes',
+    options,
   )
 }

@@ -41,7 +41,7 @@ export class BucketSink implements VersionSink {
   open = async (): Promise<Outcome> => ({ is: 'done' })
 
   send({ version }: StoredVersion, signal: AbortSignal): Promise<Outcome> {
-    return this.#attempt(signal, async (uploader) => {
+    return this.attempt(signal, async (uploader) => {
       const { offersOf, pushVersions } = await import('../../artifact/remote/push.ts')
       const { openRegistry } = await import('../../artifact/registry.ts')
       const registry = openRegistry(uploader.parent)
@@ -65,14 +65,14 @@ export class BucketSink implements VersionSink {
       const versions = registry.list({ run }).filter(({ state }) => state === 'complete')
       if (versions.length === 0) return { is: 'done' }
       const { pushMetrics } = await import('../../artifact/remote/push.ts')
-      return await this.#attempt(signal, ({ store }) => pushMetrics(store, versions))
+      return await this.attempt(signal, ({ store }) => pushMetrics(store, versions))
     } finally {
       registry.close()
     }
   }
 
   sendAssets(files: readonly ArtifactFile[], signal: AbortSignal): Promise<Outcome> {
-    return this.#attempt(signal, async (uploader) => {
+    return this.attempt(signal, async (uploader) => {
       const { pushAssets } = await import('../../artifact/remote/assets.ts')
       await pushAssets(uploader, this.#options.run, files)
     })
@@ -82,7 +82,9 @@ export class BucketSink implements VersionSink {
     this.#store?.bucket.close()
   }
 
-  async #attempt(signal: AbortSignal, push: (uploader: Uploader) => Promise<void>): Promise<Outcome> {
+  async attempt(
+    signal: AbortSignal, push: (uploader: Uploader) => Promise<Outcome | void>,
+  ): Promise<Outcome> {
     const { openRemote } = await import('../../artifact/remote/store.ts')
     const { Uploader } = await import('../../artifact/remote/uploader.ts')
     const { url, currentUrl, env, connect, parent } = this.#options
@@ -91,12 +93,12 @@ export class BucketSink implements VersionSink {
       const store = (this.#store ??= openRemote(url, env, { connect })).withSignal(signal)
       if (!this.#isPrepared) await store.prepare()
       this.#isPrepared = true
-      await push(new Uploader(store, parent, {
+      const outcome = await push(new Uploader(store, parent, {
         // Delivery gives up when this number stands still, so work that sends nothing counts as one byte.
         onProgress: (bytes) => { this.sentBytes += bytes || 1 },
         onLocked: (error) => { throw error },
       }))
-      return { is: 'done' }
+      return outcome ?? { is: 'done' }
     } catch (error) {
       if (error instanceof S3Error && error.reason === 'NoSuchBucket' && !['', url].includes(currentUrl)) {
         if (this.#options.url === url) {
@@ -104,7 +106,7 @@ export class BucketSink implements VersionSink {
           this.#store = null
           this.#options.url = currentUrl
         }
-        return this.#attempt(signal, push)
+        return this.attempt(signal, push)
       }
       if (error instanceof RankzeroError) return outcomeOf(error)
       throw error

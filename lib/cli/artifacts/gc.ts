@@ -15,7 +15,7 @@ import type { MetricsUpdate, Version } from '../../artifact/types.ts'
 import { restoreReadState } from '../../query/restore.ts'
 import { StepMetrics } from '../../query/step-metrics.ts'
 import { whoAmI, withStore } from '../../reader/artifacts/open.ts'
-import { projectOf, REMOTE_OPTION, type RemoteFlags } from './remote-option.ts'
+import { projectOf, REMOTE_OPTION, remoteUrlOf, type RemoteFlags } from './remote-option.ts'
 import { withRemote } from '../../reader/artifacts/remote.ts'
 import { contentsOf, runsWithAssets, type RunAssets, neededBy } from './runs.ts'
 import { cleanSnapshots } from '../../artifact/snapshot-cleanup.ts'
@@ -67,7 +67,7 @@ export const gcCommand = (): Command => command('gc')
     + "  rankzero artifacts gc --dry-run --keep 'net: last 5'")
   .action(async (flags: Flags) => {
     const [report, strays, snapshots = 0] =
-      flags.remote === undefined ? inStore(flags) : await inBucket(flags)
+      remoteUrlOf(flags) === undefined ? inStore(flags) : await inBucket(flags)
     const hint = strays.size === 0 || flags.strays === true ? ''
       : `${size(sum(strays))} in ${plural(strays.size, 'file')} not used by any version or run here: remove `
         + 'with --strays\n'
@@ -99,7 +99,8 @@ async function inBucket(flags: Flags): Promise<Result> {
     rules: rulesOf(flags).map(parseRule), graceMs: graceOf(flags, []), assetsOf: flags.assetsOf ?? [],
     who: whoAmI(), isDry: flags.dryRun === true, project: projectOf(flags),
   }
-  const report = await withRemote(flags.remote, commandSources(), (store) => collectRemote(store, options))
+  const report = await withRemote(remoteUrlOf(flags), commandSources(), (store) =>
+    collectRemote(store, options))
   return [report, new Map()]
 }
 

@@ -8,7 +8,7 @@ import { listCommand } from './list.ts'
 import { pushCommand } from './push.ts'
 import { Artifacts } from '../../reader/artifacts/reader.ts'
 import {
-  PROJECT_OPTION, projectOf, REMOTE_OPTION, remoteOf, type RemoteFlags,
+  PROJECT_OPTION, projectOf, REMOTE_OPTION, remoteOf, remoteUrlOf, type RemoteFlags,
 } from './remote-option.ts'
 import type { RemoteArtifacts } from '../../reader/artifacts/remote.ts'
 import { auditText, diffText, lineageText, size } from './text.ts'
@@ -41,7 +41,7 @@ export const artifactsCommand = (): Command => bare('artifacts').helpCommand(fal
 
 const artifactsOf = (flags: Flags): Artifacts => new Artifacts(dirOf(flags), projectOf(flags))
 const localOrRemote = (flags: Flags): Artifacts | RemoteArtifacts =>
-  flags.remote === undefined ? artifactsOf(flags) : remoteOf(flags)
+  remoteUrlOf(flags) === undefined ? artifactsOf(flags) : remoteOf(flags)
 
 function write<T extends object>(flags: Flags, value: T, text: (printable: T) => string): void {
   process.stdout.write(flags.json === true ? `${JSON.stringify(value)}\n` : text(printableAll(value)))

@@ -6,7 +6,9 @@ import { RankzeroError } from '../../base/errors.ts'
 import { printableAll } from '../../base/printable.ts'
 import { command, dirOf } from '../define.ts'
 import { versionOf, versionsNamed, withStore } from '../../reader/artifacts/open.ts'
-import { PROJECT_OPTION, projectOf, REMOTE_OPTION, remoteOf, type RemoteFlags } from './remote-option.ts'
+import {
+  PROJECT_OPTION, projectOf, REMOTE_OPTION, remoteOf, remoteUrlOf, type RemoteFlags,
+} from './remote-option.ts'
 import { contentsOf, runsWithAssets } from './runs.ts'
 import { storageText, versionsText } from './text.ts'
 
@@ -40,13 +42,13 @@ const lines = (all: readonly object[]): string => all.map((one) => `${JSON.strin
 
 async function listStorage(flags: Flags): Promise<string> {
   const [dir, by] = [dirOf(flags), groupOf(flags.by)]
-  const rows = flags.remote === undefined
+  const rows = remoteUrlOf(flags) === undefined
     ? withStore(dir, (registry) => storageBy(holders(registry, dir, by))) : await remoteOf(flags).storage(by)
   return flags.json === true ? lines(rows) : storageText(by, printableAll(rows))
 }
 
 async function listVersions(name: string, flags: Flags): Promise<string> {
-  const isLocal = flags.remote === undefined
+  const isLocal = remoteUrlOf(flags) === undefined
   const project = projectOf(flags)
   const versions = isLocal ? withStore(dirOf(flags), (registry) => {
     const all = versionsNamed(registry, name, project)

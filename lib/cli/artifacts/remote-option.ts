@@ -1,4 +1,5 @@
 /** The options by which commands of `rankzero artifacts` choose a bucket and a project. */
+import { artifactsUrlOf } from '../../base/bucket-dir.ts'
 import { dirOf, type Shared } from '../define.ts'
 import { commandSources } from '../options/sources.ts'
 import { callerProject } from '../../reader/artifacts/open.ts'
@@ -19,3 +20,7 @@ export const projectOf = ({ project }: RemoteFlags): string | undefined =>
 
 export const remoteOf = (flags: RemoteFlags): RemoteArtifacts =>
   new RemoteArtifacts(dirOf(flags), flags.remote, commandSources(), projectOf(flags))
+
+/** The bucket of `--remote`, or else that of the runs. Undefined: the local store is meant. */
+export const remoteUrlOf = (flags: RemoteFlags): string | undefined =>
+  flags.remote ?? artifactsUrlOf(dirOf(flags))

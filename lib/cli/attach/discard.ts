@@ -21,7 +21,8 @@ import { unusedPath, type Unused } from '../../lock/resume.ts'
 import { ATTACH_GRACE_MS, ATTACH_POLL_MS } from '../limits.ts'
 
 /** What a run without ranks consists of. Any other file may be the user's. */
-const OWN = /^(ledger\.sqlite(-\w+)?|(status|endpoint|unused)\.json|secret|term\.lock|log|launches|console)$/
+const OWN =
+  /^(ledger\.sqlite(-\w+)?|(status|endpoint|unused)\.json|secret|term\.lock|log|launches|console|\.bucket)$/
 
 /** Null if the run was removed; otherwise why it was kept. */
 export async function discardUnused(dir: string): Promise<string | null> {

@@ -17,7 +17,7 @@ import {
   unusedPath,
 } from '../../lock/resume.ts'
 import { sha256 } from '../../rank/sha256.ts'
-import { listRuns, newestByKey, type FoundRun } from '../../reader/find-run.ts'
+import { listLocalRuns, newestByKey, type FoundRun } from '../../reader/find-run.ts'
 import { runIdOf } from '../../record/run-id.ts'
 import { REQUEUE_AGE_MS_MAX } from '../limits.ts'
 import { createOnce, exclusively } from './exclusive.ts'
@@ -41,7 +41,7 @@ function reserved(caller: Caller): FoundRun | null {
 
 /** By project, the newest run with the caller's key, other than `except`. */
 export function findByKey(caller: Caller, except: string | null): Map<string, FoundRun> {
-  const runs = listRuns(caller.place.dir).filter(({ run }) => run !== except)
+  const runs = listLocalRuns(caller.place.dir).filter(({ run }) => run !== except)
   const keyed = newestByKey(caller.key!, runs, caller.place.dir)
   const [known, project] = [reserved(caller), projectOf(caller)]
   if (known !== null && known.run >= (keyed.get(project)?.run ?? '')) keyed.set(project, known)
@@ -68,7 +68,11 @@ async function runOfJob({ job, pid, worldSize, isSupervisor, place }: Caller): P
 }
 
 /** Reserves a run for the key, unless a job that starts at the same time has done so. */
-export function reserve(caller: Caller, opened: FoundRun | null): Promise<FoundRun> {
+export function reserve(
+  caller: Caller,
+  opened: FoundRun | null,
+  claim?: (run: string) => Promise<void>,
+): Promise<FoundRun> {
   mkdirSync(resumeDir(caller.place.dir), { recursive: true, mode: 0o700 })
   return exclusively(
     `${keyPath(caller)}.lock`,
@@ -76,6 +80,7 @@ export function reserve(caller: Caller, opened: FoundRun | null): Promise<FoundR
     async () => {
       const run = opened?.run ?? (await runOfJob(caller))
       const dir = join(caller.place.dir, run)
+      await claim?.(run)
       createRunDirectory(dir)
       writeJson(`${keyPath(caller)}.json`, { run }, { durable: true })
       return { run, dir }

@@ -6,6 +6,7 @@
  * holds it, the job's agents deliver to that one (agent/discovery/follow.ts).
  */
 import { dirname } from 'node:path'
+import { isBucketDir } from '../../base/bucket-dir.ts'
 import { RankzeroError } from '../../base/errors.ts'
 import { say } from '../../base/terminal.ts'
 import { RESUME_MODES, type Attached, type Provisional } from '../../launch/attach.ts'
@@ -16,6 +17,7 @@ import { mustBeComplete } from '../../query/copy.ts'
 import { sha256 } from '../../rank/sha256.ts'
 import { findRun, type FoundRun } from '../../reader/find-run.ts'
 import { closedPath, mustHaveAccess } from './access.ts'
+import type { InBucket } from './bucket.ts'
 import { findByKey, findRequeued, projectOf, reserve } from './find.ts'
 import { admit, isTakenByOther } from './launch.ts'
 import { hasData, look } from './look.ts'
@@ -27,13 +29,19 @@ export interface Opened extends FoundRun {
   attached: Pick<Attached, 'key' | 'resumed' | 'provisional'> | null
 }
 
-/** @throws RankzeroError USAGE, NO_SUCH_RUN, COLLISION, LOCK_HELD, NOT_WRITABLE. */
+/** @throws RankzeroError USAGE, NO_SUCH_RUN, COLLISION, LOCK_HELD, NOT_WRITABLE, UNAVAILABLE. */
 export async function attach(caller: Caller, opened: Opened | null): Promise<Attached> {
+  if (!isBucketDir(caller.place.dir)) return attachTo(caller, opened, null)
+  const { withBucket } = await import('./bucket.ts')
+  return withBucket(caller, (bucket) => attachTo(caller, opened, bucket))
+}
+
+async function attachTo(caller: Caller, opened: Opened | null, bucket: InBucket | null): Promise<Attached> {
   const { meeting, key, resume } = caller
   const none = { run: null, dir: null, meeting, resumed: false, lastStep: null, key, served: false }
-  const { found, provisional } = await choose(caller, opened)
+  const { found, provisional } = await choose(caller, opened, bucket)
   if (found === null) {
-    if (caller.isRemote && provisional === undefined) warnUnseen(caller)
+    if (caller.isRemote && provisional === undefined && bucket === null) warnUnseen(caller)
     return { ...none, ...(provisional && { provisional }) }
   }
   const isOwn = found.run === opened?.run
@@ -52,6 +60,7 @@ export async function attach(caller: Caller, opened: Opened | null): Promise<Att
     )
   }
   try {
+    if (resume !== 'never' || isOwn) await bucket?.awaitTurn(found, isOwn)
     const { resumed, lastStep, continuation } = await admit(found, caller, isOwn, check)
     const answer = {
       ...none,
@@ -85,7 +94,7 @@ interface Choice {
   provisional?: Provisional
 }
 
-async function choose(caller: Caller, opened: Opened | null): Promise<Choice> {
+async function choose(caller: Caller, opened: Opened | null, bucket: InBucket | null): Promise<Choice> {
   const { resume, key, place } = caller
   if (opened !== null && isConfirmed(opened, caller)) return { found: opened }
   if (resume === null) return { found: opened ?? (restartCount(place.env) > 0 ? findRequeued(caller) : null) }
@@ -98,12 +107,14 @@ async function choose(caller: Caller, opened: Opened | null): Promise<Choice> {
       'pass --key or init(key=...), or set RANKZERO_KEY',
     )
   }
+  await bucket?.fetchByKey(key, opened?.run ?? null)
   const keyed = findByKey(caller, opened?.run ?? null)
   if (caller.isSupervisor && caller.project === null && keyed.size > 0) return guess(caller, keyed)
   const found = keyed.get(projectOf(caller)) ?? null
   if (found !== null || caller.isRemote) return { found }
   if (resume === 'must') throw missing(caller)
-  return { found: await reserve(caller, opened?.attached === null ? opened : null) }
+  const claim = async (run: string): Promise<void> => bucket?.claim(key, run)
+  return { found: await reserve(caller, opened?.attached === null ? opened : null, claim) }
 }
 
 /** Whether the script asks for the run that its supervisor has chosen. */

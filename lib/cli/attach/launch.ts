@@ -13,6 +13,7 @@ import { writersMode } from '../../base/files.ts'
 import { say } from '../../base/terminal.ts'
 import { procStart } from '../../journal/index.ts'
 import { RESUME_MODES } from '../../launch/attach.ts'
+import { isBucketView } from '../../ledger/bucket-head.ts'
 import { KEY_FREE_MS } from '../../lock/limits.ts'
 import { readJson, writeJson } from '../../lock/meeting.ts'
 import { sha256 } from '../../rank/sha256.ts'
@@ -61,6 +62,13 @@ function processCount(status: RunStatus | null, { role }: Caller): number {
   return ofRole(status?.members ?? [], role).length + (omitted.get(role) ?? 0)
 }
 
+/** The run's newest launch is of the caller's group. `isNew`: none of its processes has joined yet. */
+export function matchingLaunch(found: FoundRun, caller: Caller): { isNew: boolean } | null {
+  const launch = readJson<Launch>(launchPath(found, caller))
+  if (launch?.group !== groupOf(caller)) return null
+  return { isNew: processCount(look(found).status, caller) <= launch.members }
+}
+
 /** A job of the caller's role is running in this run, and was started by another command. */
 export function isTakenByOther(found: FoundRun, caller: Caller): boolean {
   const before = readJson<Launch>(launchPath(found, caller))
@@ -99,8 +107,11 @@ export function admit(
     const exists = (): boolean => (isOwn ? isRestart : hasData(found, caller.place))
     if (!isOwn && before !== null) await awaitListed(found, caller, before)
     check(exists())
-    if (!isOwn) await awaitColleague(found, caller).then(() => awaitTurn(found, caller, before))
-    else if (isRestart) await awaitExits(found, caller)
+    // For a run that is on another machine, bucket.ts has waited.
+    if (!isOwn && !isBucketView(found.dir)) {
+      await awaitColleague(found, caller)
+      await awaitTurn(found, caller, before)
+    } else if (isRestart && !isBucketView(found.dir)) await awaitExits(found, caller)
     // A job that started at the same moment may have created the run during the wait.
     const resumed = exists()
     check(resumed)

@@ -1,13 +1,14 @@
 /** The state of a run as a job that wants to continue it needs to know it. */
 import { execFile } from 'node:child_process'
-import { existsSync } from 'node:fs'
 import { readStatus } from '../../backend/local.ts'
-import { ledgerPath } from '../../ledger/run-paths.ts'
 import { monotonicMs, sleep, wallMs } from '../../base/clock.ts'
+import { BUCKET_SILENT_MS } from '../../base/limits.ts'
 import { say } from '../../base/terminal.ts'
 import { readBacklog } from '../../launch/backlog.ts'
 import { startAgent, type DaemonPlace } from '../../launch/daemons.ts'
 import { processAlive } from '../../launch/processes.ts'
+import { hasLedger } from '../../ledger/bucket-head.ts'
+import { rethrowFromBucket } from '../../ledger/fetcher.ts'
 import { isHeld } from '../../ledger/lockdb.ts'
 import { fencePath } from '../../lock/meeting.ts'
 import type { FoundRun } from '../../reader/find-run.ts'
@@ -29,7 +30,9 @@ export function look({ dir }: FoundRun): Look {
   const status = readStatus(dir)
   if (status === null) return { status, isServed, live: [] }
   // A network file system keeps the lock of a dead node for a while.
-  const isCurrent = isServed && wallMs() - status.updatedAt < SILENT_AFTER_MS
+  const isCurrent =
+    (isServed && wallMs() - status.updatedAt < SILENT_AFTER_MS) ||
+    wallMs() - (status.bucket?.heardAt ?? 0) < BUCKET_SILENT_MS
   const unheard = new Set(status.unheard)
   const live = status.members.filter(
     (member) => member.state === 'live' && ((isCurrent && !unheard.has(member.instance)) || isHere(member)),
@@ -55,11 +58,12 @@ async function awaitNextStatus(found: FoundRun): Promise<void> {
 export async function currentStatus(found: FoundRun): Promise<RunStatus | null> {
   await awaitNextStatus(found)
   const { status, isServed } = look(found)
-  if (isServed || status?.state === 'ended' || !existsSync(ledgerPath(found.dir))) return status
+  if (isServed || status?.state === 'ended' || !hasLedger(found.dir)) return status
   const { LedgerStatus } = await import('../../query/status/status-of-ledger.ts')
   try {
     return new LedgerStatus(found.dir).read()
-  } catch {
+  } catch (error) {
+    rethrowFromBucket(error)
     return status // The aggregator reports a damaged ledger.
   }
 }
@@ -72,7 +76,7 @@ const leftovers = (found: FoundRun, place: DaemonPlace, own: string | null): str
 
 /** A job that was killed in its first second has left journals, but no ledger. A ledger may also be lost. */
 export const hasData = (found: FoundRun, place: DaemonPlace): boolean =>
-  existsSync(ledgerPath(found.dir)) ||
+  hasLedger(found.dir) ||
   (readStatus(found.dir)?.ledger?.entries ?? 0) > 0 ||
   leftovers(found, place, null).length > 0
 
@@ -94,7 +98,7 @@ export async function deliverLeftovers(
     while (left().length > 0 && monotonicMs() < until) await sleep(ATTACH_POLL_MS)
   } else {
     // Without a ledger, only its journals know the run.
-    const name = existsSync(ledgerPath(found.dir)) ? found.dir : found.run
+    const name = hasLedger(found.dir) ? found.dir : found.run
     const [program, ...args] = [...place.cli, 'sync', name, '--dir', place.dir]
     await new Promise((done) =>
       execFile(program, args, { env: place.env, timeout: ATTACH_DELIVERY_MS }, done),

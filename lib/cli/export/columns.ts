@@ -14,6 +14,7 @@ import { noMatch } from './no-match.ts'
 import { withRunColumn } from '../../reader/core-run-column.ts'
 import { packedRunFrames, runFrames } from './run-frames.ts'
 import { queryOf, withQueryOptions, type QueryFlags } from '../options/run-query.ts'
+import { fetchMediaOf } from '../../ledger/fetcher.ts'
 import { findRun, parentOf, type FoundRun } from '../../reader/find-run.ts'
 import { commandSources } from '../options/sources.ts'
 import { isCut, Viewer } from '../../reader/status-watcher.ts'
@@ -78,7 +79,9 @@ export const columnsCommand = (): Command => withQueryOptions(command('columns')
       if (what === 'assets') {
         const { assetsIn } = await import('../../query/streams/asset-reader.ts')
         const { storeOf } = await import('../../artifact/index.ts')
-        return await write(jsonFrame({ store: storeOf(parentOf(found)), assets: assetsIn(ledger) }))
+        const assets = assetsIn(ledger)
+        fetchMediaOf(found.dir, assets)
+        return await write(jsonFrame({ store: storeOf(parentOf(found)), assets }))
       }
       const counts = COUNTS.find((one) => one === what)
       if (counts !== undefined) {

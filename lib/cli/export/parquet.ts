@@ -5,7 +5,9 @@
  * Texts are strings, steps and counts integers, flags booleans; a null is a null, and a NaN that was logged a
  * NaN. Columns that tell metrics apart have bounds, so that a reader can pass over what it does not want.
  */
-import { ParquetBuilder, type ParquetColumn, type Repeat } from '../../derived/parquet.ts'
+import {
+  ParquetBuilder, repeatsOf, withoutNulls, type ParquetColumn, type Repeat,
+} from '../../derived/parquet.ts'
 import type { Column, Table } from '../../query/tables/core-table.ts'
 
 /** Whole numbers of a double that need 64 bits. */
@@ -56,32 +58,9 @@ function columnOf(column: Column): ParquetColumn {
     : { name, type: 'double', values: withoutNulls(column.data, present), present }
 }
 
-function repeatsOf<Value>(length: number, valueAt: (row: number) => Value): Repeat<Value>[] {
-  const repeats: Repeat<Value>[] = []
-  for (let from = 0, to = 0; from < length; from = to) {
-    const value = valueAt(from)
-    do to++
-    while (to < length && valueAt(to) === value)
-    repeats.push([value, to - from])
-  }
-  return repeats
-}
-
 function presentIn(column: Extract<Column, { type: 'f64' | 'i32' }>): Repeat<boolean>[] {
   const { data, nulls } = column
   if (nulls !== null) return repeatsOf(data.length, (row) => nulls[row] !== 1)
   if (column.type === 'i32' || column.exact || !column.data.includes(NaN)) return [[true, data.length]]
   return repeatsOf(data.length, (row) => !Number.isNaN(data[row]))
-}
-
-function withoutNulls<Data extends Float64Array | Int32Array>(data: Data, present: Repeat<boolean>[]): Data {
-  if (present.every(([isThere]) => isThere)) return data
-  const kept = data.slice()
-  let [from, to] = [0, 0]
-  for (const [isThere, rows] of present) {
-    if (isThere) kept.copyWithin(to, from, from + rows)
-    to += isThere ? rows : 0
-    from += rows
-  }
-  return kept.subarray(0, to) as Data
 }

@@ -1,12 +1,15 @@
 /** Writes a run's edits file: its name, group, tags and notes, and whether it is archived. */
 import { existsSync } from 'node:fs'
 import { readersOf } from '../../backend/local.ts'
-import { ledgerPath } from '../../ledger/run-paths.ts'
+import { ledgerPath, runTablePath } from '../../ledger/run-paths.ts'
+import { isBucketRun } from '../../base/bucket-dir.ts'
 import { messageOf, RankzeroError } from '../../base/errors.ts'
+import { parseJson } from '../../base/subprocess.ts'
 import { replaceFile } from '../../base/temporary.ts'
 import { count } from '../../base/terminal.ts'
+import { writeRunTable } from '../../indexer/run-table.ts'
 import { syncDirectory } from '../../ledger/durable.ts'
-import { editsPath, lockEdits, readEdits, type RunEdits } from '../../reader/edits.ts'
+import { editsOf, editsPath, lockEdits, readEdits, type RunEdits } from '../../query/edits.ts'
 import type { FoundRun } from '../../reader/find-run.ts'
 import { lookAt, type ShownStatus } from '../../reader/live-status.ts'
 import { Viewer } from '../../reader/status-watcher.ts'
@@ -23,7 +26,13 @@ export async function editRun(found: FoundRun, change: RunChange): Promise<Edite
   const logged = await new Viewer(found).picture()
   const lock = await lockEdits(found.dir)
   try {
-    store(found.dir, changed(storedEdits(found.dir), valid, logged?.tags ?? []))
+    const textOf = (edits: RunEdits): string =>
+      `${JSON.stringify(changed(edits, valid, logged?.tags ?? []), null, 2)}\n`
+    const bucket = isBucketRun(found.dir) ? await import('../../bucket/manage.ts') : null
+    const uploaded = await bucket?.editInBucket(found.dir, (text) =>
+      textOf(editsOf(parseJson(text ?? '') ?? {})),
+    )
+    store(found.dir, uploaded ?? textOf(storedEdits(found.dir)))
     return editableOf(found, lookAt(found, logged))
   } finally {
     lock.release({ unlink: true })
@@ -97,12 +106,13 @@ function changed(edits: RunEdits, change: RunChange, loggedTags: readonly string
   return { ...labels, notes, addedTags, removedTags, archived: archived || undefined }
 }
 
-function store(dir: string, edits: RunEdits): void {
+function store(dir: string, text: string): void {
   const path = editsPath(dir)
   try {
     const mode = readersOf(ledgerPath(dir))
-    replaceFile(path, `${JSON.stringify(edits, null, 2)}\n`, { mode, flush: true })
+    replaceFile(path, text, { mode, flush: true })
     syncDirectory(dir)
+    if (existsSync(runTablePath(dir))) writeRunTable(dir)
   } catch (cause) {
     throw new RankzeroError(
       'OUTPUT',

@@ -6,6 +6,7 @@ import { lstatSync, readlinkSync, renameSync, unlinkSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { readEndpoint, readStatus } from '../../backend/local.ts'
+import { isBucketRun } from '../../base/bucket-dir.ts'
 import { messageOf, RankzeroError } from '../../base/errors.ts'
 import { removeAbandoned, temporaryPath } from '../../base/temporary.ts'
 import { syncDirectory } from '../../ledger/durable.ts'
@@ -52,6 +53,7 @@ export class Remover {
     const hidden = temporaryPath(trash)
     try {
       if (readEndpoint(found.dir)?.term !== seen) throw inUse(found, 'was just resumed')
+      if (isBucketRun(found.dir)) await (await import('../../bucket/manage.ts')).removeFromBucket(found.dir)
       hide(found, hidden)
     } finally {
       // NFS cannot remove a directory while one of its files is open.

@@ -7,6 +7,7 @@ import { printable } from '../../base/printable.ts'
 import { say } from '../../base/terminal.ts'
 import { findSetting } from '../../config/find.ts'
 import { ownCli } from '../../daemon/spawn.ts'
+import { isBucketView } from '../../ledger/bucket-head.ts'
 import { openLedger, type Ledger } from '../../ledger/index.ts'
 import { tryLock } from '../../ledger/lockdb.ts'
 import { ledgerPath } from '../../ledger/run-paths.ts'
@@ -20,7 +21,7 @@ import { NO_CUT } from '../../state/rewinds/cuts.ts'
 import { command, dirOf, type Exit, type Shared } from '../define.ts'
 import { commandSources } from '../options/sources.ts'
 import { deliver } from '../sync/deliver.ts'
-import { reindex, untilUnlocked } from '../sync/reindex.ts'
+import { reindexAndUpload, untilUnlocked } from '../sync/reindex.ts'
 import { findTarget, mustBeWritable } from './target.ts'
 
 export const undoRewindCommand = (exit: Exit): Command =>
@@ -35,6 +36,9 @@ export const undoRewindCommand = (exit: Exit): Command =>
     .action(async (word: string, flags: Shared) => {
       const found = findTarget(dirOf(flags), word)
       const { run, dir } = found
+      if (isBucketView(dir) && readStatus(dir)?.state === 'ended') {
+        await (await import('../../bucket/index.ts')).restoreLedger(dir)
+      }
       const { rule, step } = await withdraw(found)
       const [parent, lockDirs] = [parentOf(found), lockDirsOf(findSetting('lockDir', commandSources()))]
       const place = { cli: ownCli(process.env), lockDirs, env: process.env, dir: parent }
@@ -46,7 +50,8 @@ export const undoRewindCommand = (exit: Exit): Command =>
         say(printable(`${error}; run rankzero sync ${run}`))
         exit(EXIT.pending)
       }
-      for (const lockDir of lockDirs.slice(0, 1)) await reindex(found, lockDir)
+      for (const lockDir of lockDirs.slice(0, 1))
+        if (!(await reindexAndUpload(found, lockDir))) exit(EXIT.pending)
     })
 
 async function withdraw(found: FoundRun): Promise<Rewind> {

@@ -10,6 +10,7 @@ import { findSetting } from '../../config/find.ts'
 import { resolveKeys, type KeyName, type Keys } from '../../config/keys.ts'
 import { outboxEndMs } from '../../delivery/core-retry.ts'
 import { shmDir } from '../../journal/index.ts'
+import { neverWaitForBucket } from '../../ledger/fetcher.ts'
 import { CONFIG_FRESH_MS } from '../limits.ts'
 import type { Etcd } from '../../lock/index.ts'
 import { recordSlurmRun, signatureOfProcess } from '../../lock/resume.ts'
@@ -33,6 +34,7 @@ async function aggregator(argv: readonly string[]): Promise<number> {
   for (const signal of DEAF) process.on(signal, () => {})
   // Each run listens for the end of the process.
   process.setMaxListeners(0)
+  neverWaitForBucket()
   const serving = new Set<Promise<number>>()
   const begin = (args: readonly string[], tell: (line: object) => void): Promise<number> => {
     const served = serve(args, tell).finally(() => serving.delete(served))

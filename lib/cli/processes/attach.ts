@@ -1,6 +1,7 @@
 /** The hidden command `rankzero attach`. It prints an `Attached`, `{kept}` for --discard, or `{error}`. */
 import { existsSync } from 'node:fs'
 import { basename, join } from 'node:path'
+import { isBucketDir } from '../../base/bucket-dir.ts'
 import { errnoOf, messageOf, RankzeroError } from '../../base/errors.ts'
 import { readConfig } from '../../config/layers.ts'
 import { ownCli } from '../../daemon/spawn.ts'
@@ -33,8 +34,9 @@ function callerOf(flags: Flags): Caller {
   const told = isSupervisor || flags['later'] === true ? null : toldIn(env, meeting)
   // A script that asks for another key has no use for the supervisor's request.
   const open = [null, told?.key].includes(text(flags, 'key')) ? told?.provisional : undefined
+  const dir = setting(flags, 'dir')
   return {
-    place: { cli: ownCli(env), dir: setting(flags, 'dir'), lockDirs, env },
+    place: { cli: ownCli(env), dir, lockDirs, env },
     resume: text(flags, 'resume') ?? open?.resume ?? null,
     key: open === undefined ? text(flags, 'key') : told!.key,
     project: text(flags, 'project'),
@@ -48,7 +50,7 @@ function callerOf(flags: Flags): Caller {
     worldSize: numberOf(flags, 'world-size') ?? 1,
     isPool: flags['pool'] === true,
     isSupervisor,
-    isRemote: isGuest && setting(flags, 'secretFile') !== null,
+    isRemote: isGuest && (setting(flags, 'secretFile') !== null || (isSupervisor && isBucketDir(dir))),
     pid,
     signature: text(flags, 'signature')?.split(',') ?? signatureOfProcess(pid),
   }

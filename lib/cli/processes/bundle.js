@@ -18,11 +18,11 @@ const dispatcher = {
   },
 }
 
-/** `indexer` is a thread of the aggregator. */
-const ENTRIES = ['run', 'agent', 'aggregator', 'attach', 'columns', 'indexer']
+/** `indexer` is a thread of the aggregator, and `fetcher` one of any process that reads a bucket. */
+const ENTRIES = ['run', 'agent', 'aggregator', 'attach', 'columns', 'indexer', 'fetcher']
 
 /** Modules of Node that most runs never call. Each takes 0.1 to 0.5 MB in each process that loads it. */
-const RARE = ['tls', 'tty', 'dns/promises', 'fs/promises'].join('|')
+const RARE = ['tls', 'tty', 'dns/promises', 'fs/promises', 'worker_threads'].join('|')
 const RARE_IMPORT = new RegExp(`^((?:const|let) node_\\w+ = )(require\\("node:(?:${RARE})"\\));$`, 'gm')
 const escaped = (char) => char.split('')
   .map((unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`).join('')

@@ -1,9 +1,11 @@
 /** The entry point of the aggregator's indexer thread (indexer/worker.ts). */
 import { constants, getPriority, setPriority } from 'node:os'
+import { dirname } from 'node:path'
 import { workerData } from 'node:worker_threads'
 import { indexLedger } from '../../indexer/index.ts'
 import { INDEX_WORKER_NICE } from '../../indexer/limits.ts'
 import { remoteLedger } from '../../indexer/remote-ledger.ts'
+import { writeRunTable } from '../../indexer/run-table.ts'
 import type { WorkerData } from '../../indexer/worker.ts'
 
 /** Only Linux has a priority per thread. Elsewhere this would slow down the whole aggregator. */
@@ -19,4 +21,4 @@ function lowerPriority(): void {
 const { link, ...task } = workerData as WorkerData
 lowerPriority()
 // A rejection ends the thread, and reaches the aggregator as its `error` event.
-void indexLedger(remoteLedger(link), { ...task, flush: true })
+void indexLedger(remoteLedger(link), { ...task, flush: true }).then(() => writeRunTable(dirname(link.path)))

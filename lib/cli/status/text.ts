@@ -74,7 +74,8 @@ export function fieldsOf(status: ShownStatus, now: number, withDetails = false):
       [['backend', backendLine(backend)], ...omissionFields(backend), ...callFields(backend)]),
     ...(work === '' ? [] : [['processes', work] satisfies Field]),
     ...(status.state === 'ended' ? [] : nodeFields(status.nodes ?? [])),
-    ['directory', clocks.length > 1 ? `${status.host}:${status.dir}` : status.dir],
+    ['directory', status.bucket !== undefined ? `${status.bucket.url}/${status.run}`
+      : clocks.length > 1 ? `${status.host}:${status.dir}` : status.dir],
     ...provenanceFields(status.provenance),
     ...(status.unlogged ?? []).map((why): Field => ['not logged', why]),
     ...clocks.length > 1 ? [['clocks', clocksLine(clocks)] satisfies Field] : [],

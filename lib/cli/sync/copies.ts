@@ -60,7 +60,10 @@ export function follow(copy: FoundRun, home: FoundRun): void {
     const theirs = openToRead(home.dir)
     const ours = openLedger(ledgerPath(copy.dir))
     try {
-      append(ours, theirs, copy, home)
+      if (!appendRest(ours, (first) => theirs.entries(first))) {
+        const why = `${copy.dir} is a copy of ${home.dir}, but their records have diverged`
+        throw new RankzeroError('USAGE', why, 'inspect both with rankzero status; nothing was changed')
+      }
     } finally {
       ours.close()
       theirs.close()
@@ -76,21 +79,24 @@ export function follow(copy: FoundRun, home: FoundRun): void {
   }
 }
 
-function append(ours: Ledger, theirs: Ledger, copy: FoundRun, home: FoundRun): void {
+/** Appends what `ours` lacks. False if it has entries that the other ledger does not have. */
+export function appendRest(
+  ours: Ledger, theirs: (first: number) => Iterable<Entry>, onProgress?: (pos: number) => void,
+): boolean {
   const last = ours.append([])
   let isNext = last === 0
   let entries: Entry[] = []
-  for (const entry of theirs.entries(Math.max(1, last))) {
+  for (const entry of theirs(Math.max(1, last))) {
     if (isNext) entries.push(entry)
     else isNext = isEqual(entry, firstOf(ours, last))
     if (!isNext) break
     if (entries.length < LEDGER_READ_ENTRIES) continue
     ours.append(entries)
+    onProgress?.(entry.pos)
     entries = []
   }
-  if (isNext) return void ours.append(entries)
-  throw new RankzeroError('USAGE', `${copy.dir} is a copy of ${home.dir}, but their records have diverged`,
-    'inspect both with rankzero status; nothing was changed')
+  if (isNext) ours.append(entries)
+  return isNext
 }
 
 function firstOf(ledger: Ledger, pos: number): Entry | undefined {

@@ -89,7 +89,8 @@ export async function deliver(place: DaemonPlace, target: Target): Promise<Deliv
   }
   const isDone = before !== null && isDelivered(before) && target.isChanged !== true
   if (isDone && left === null && !refused) return result(runDir)
-  if ((left?.live ?? 0) > 0) return result(runDir, 'live')
+  const isLiveElsewhere = before?.bucket !== undefined && !['ended', 'interrupted'].includes(before.state)
+  if ((left?.live ?? 0) > 0 || isLiveElsewhere) return result(runDir, 'live')
   // All is in the ledger: an agent would find nothing to bring, and the head would wait for it.
   const alone = isWhole && left === null && !isSpooled([parent, former], meeting)
   try {

@@ -76,7 +76,7 @@ async function sync(names: string[], flags: Flags, exit: Exit): Promise<void> {
     joinRuns(findRun(dir, names[0]), findRun(dirname(resolve(flags.join)), resolve(flags.join)))
   }
   const { deliverRun } = await import('./copies.ts')
-  const { reindex } = await import('./reindex.ts')
+  const { reindexAndUpload } = await import('./reindex.ts')
   const cli = ownCli(process.env)
   const lockDirs = lockDirsOf(findSetting('lockDir', commandSources()))
   const brought = new Set<Leftover | null>()
@@ -97,7 +97,7 @@ async function sync(names: string[], flags: Flags, exit: Exit): Promise<void> {
     }
   }
   // Last, so that no delivery waits for it.
-  for (const found of synced) await reindex(found, lockDirs[0]!)
+  for (const found of synced) if (!await reindexAndUpload(found, lockDirs[0]!)) exit(EXIT.pending)
 }
 
 interface Wanted {

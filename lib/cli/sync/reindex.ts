@@ -2,13 +2,16 @@
 import { existsSync, statSync } from 'node:fs'
 import { readStatus } from '../../backend/local.ts'
 import { ledgerPath } from '../../ledger/run-paths.ts'
+import { isBucketRun } from '../../base/bucket-dir.ts'
 import { monotonicMs, sleep } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
 import { printable } from '../../base/printable.ts'
 import { count, progress, say } from '../../base/terminal.ts'
 import { END_POLL_MS } from '../../delivery/limits.ts'
 import { indexLedger, isIndexed } from '../../indexer/index.ts'
+import { writeRunTable } from '../../indexer/run-table.ts'
 import { REPLAY_LOG_AFTER_MS, REPLAY_LOG_INTERVAL_MS } from '../../launch/limits.ts'
+import { isBucketView } from '../../ledger/bucket-head.ts'
 import { isHeld, type Ledger } from '../../ledger/index.ts'
 import { elect, type Election } from '../../lock/index.ts'
 import { fencePath } from '../../lock/meeting.ts'
@@ -18,6 +21,23 @@ import { whyIncomplete } from '../../query/copy.ts'
 import { openAsItIs } from '../../query/index.ts'
 
 const BAR_COLUMNS = 20
+
+/** `reindex`, also for a run in a bucket. False if its files could not be uploaded. */
+export async function reindexAndUpload(found: FoundRun, lockDir: string): Promise<boolean> {
+  const { run, dir } = found
+  if (!isBucketRun(dir)) return reindex(found, lockDir).then(() => true)
+  try {
+    if (isBucketView(dir) && readStatus(dir)?.state !== 'ended') return true
+    const { publishEnded, restoreLedger } = await import('../../bucket/index.ts')
+    await restoreLedger(dir)
+    await reindex(found, lockDir)
+    await publishEnded(dir)
+    return true
+  } catch (error) {
+    say(`cannot upload the Parquet files of run ${run}: ${messageOf(error)}; run rankzero sync again`)
+    return false
+  }
+}
 
 /**
  * Only warns if it fails, because no data depends on it. It does not take the aggregator's lock, so the run
@@ -33,6 +53,7 @@ export async function reindex({ run, dir }: FoundRun, lockDir: string): Promise<
     }
     ledger = openAsItIs(dir)
     const [term, total] = [ledger.term(), lastPosition(ledger)]
+    writeRunTable(dir)
     if (isIndexed(ledger, total)) return
     const lock = await lockIndex({ run, dir }, lockDir)
     try {
@@ -79,13 +100,15 @@ export async function untilUnlocked(dir: string): Promise<boolean> {
 }
 
 /** By binary search, since positions have no gaps. */
-function lastPosition(ledger: Ledger): number {
+export function lastPosition(ledger: Ledger): number {
   const exists = (pos: number): boolean => {
     const [entry] = ledger.entries(pos, 1)
     return entry !== undefined
   }
-  let [low, high] = [0, 2]
-  for (; exists(high); high *= 2) low = high
+  // Earlier entries may be only in a bucket.
+  let low = Number(ledger.meta()['base'] ?? 0)
+  let high = low + 2
+  for (let stride = 2; exists(high); high += stride *= 2) low = high
   while (high - low > 1) {
     const middle = Math.floor((low + high) / 2)
     if (exists(middle)) low = middle
@@ -97,12 +120,14 @@ function lastPosition(ledger: Ledger): number {
 /** A bar on a terminal, and an occasional line in a log. A quick build shows neither. */
 export class ProgressBar {
   readonly #run: string
+  readonly #verb: string
   readonly #stream: NodeJS.WriteStream
   readonly #line: ReturnType<typeof progress>
   #logAt: number
   #hasLogged = false
 
-  constructor(run: string, stream: NodeJS.WriteStream = process.stderr, afterMs?: number) {
+  constructor(run: string, stream: NodeJS.WriteStream = process.stderr, afterMs?: number, verb = 'indexing') {
+    this.#verb = verb
     this.#run = run
     this.#stream = stream
     this.#line = progress(stream, afterMs)
@@ -114,12 +139,12 @@ export class ProgressBar {
     const amount = `${Math.floor(100 * part)}% of ${count(total)} entries`
     if (this.#stream.isTTY) {
       const bar = '#'.repeat(Math.floor(BAR_COLUMNS * part)).padEnd(BAR_COLUMNS, '-')
-      return this.#line.show(`rankzero: indexing [${bar}] ${amount}: ${this.#run}`)
+      return this.#line.show(`rankzero: ${this.#verb} [${bar}] ${amount}: ${this.#run}`)
     }
     if (monotonicMs() < this.#logAt) return
     this.#logAt = monotonicMs() + REPLAY_LOG_INTERVAL_MS
     this.#hasLogged = true
-    this.#stream.write(`rankzero: indexing run ${printable(this.#run)}: ${amount}\n`)
+    this.#stream.write(`rankzero: ${this.#verb} run ${printable(this.#run)}: ${amount}\n`)
   }
 
   finish(total: number): void {

@@ -138,7 +138,9 @@ class RunReader:
             warnings.warn("rankzero: %s" % self.status["missingAssets"], stacklevel=2)
         shown = self.status.get("assets", {"newest": [], "count": 0})
         assets = shown["newest"]
-        if shown["count"] > ASSETS_SHOWN_MAX:
+        # The command also downloads the files of a run in a bucket.
+        is_in_bucket = os.path.basename(os.path.dirname(self.dir)).startswith("s3%3A")
+        if shown["count"] > (0 if is_in_bucket else ASSETS_SHOWN_MAX):
             stored = ask_json(["--what", "assets", "--", self.dir])["assets"]
             hidden = ("n", "time", "metadata")
             assets = [{key: one[key] for key in one if key not in hidden} for one in stored]

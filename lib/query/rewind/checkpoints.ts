@@ -138,14 +138,15 @@ function* readMarks(
   return marks
 }
 
-/** The first entry that was stored at `time` or later. */
+/** The first entry that was stored at `time` or later. It searches from the end, where that usually is. */
 function positionAt({ ledger, pos }: Scope, time: number): number {
-  let [low, high] = [1, pos]
+  let [low, high, stride] = [1, pos, 1]
   while (low < high) {
-    const middle = Math.floor((low + high) / 2)
+    const middle = Math.max(high - stride, Math.floor((low + high) / 2))
     const [entry] = ledger.entries(middle, 1)
     if (entry !== undefined && entry.at < time) low = middle + 1
     else high = middle
+    stride *= 2
   }
   return low
 }

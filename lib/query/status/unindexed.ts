@@ -1,7 +1,6 @@
 /** Other tools read a run's Parquet files without the ledger, so they cannot tell if points are missing. */
-import { statSync } from 'node:fs'
 import { join } from 'node:path'
-import { filesIn } from '../../derived/files.ts'
+import { filesIn, sizeOf } from '../../derived/files.ts'
 import { openDerived } from '../../derived/index.ts'
 import type { Ledger } from '../../ledger/index.ts'
 import { openToRead } from '../index.ts'
@@ -16,9 +15,8 @@ export function isUnindexed(dir: string): boolean {
     ledger = openToRead(dir)
     const manifest = openDerived(ledger)?.manifest
     for (const entry of ledger.entries((manifest?.pos ?? 0) + 1)) if (entry.type === 'batch') return true
-    return filesIn(manifest?.sections).some(
-      ({ file, bytes }) => statSync(join(dir, file), { throwIfNoEntry: false })?.size !== bytes,
-    )
+    if (manifest !== undefined && !('rows' in manifest.sections)) return true
+    return filesIn(manifest?.sections).some(({ file, bytes }) => sizeOf(join(dir, file)) !== bytes)
   } catch {
     return false
   } finally {

@@ -11,6 +11,7 @@ import { contentsOf, download, versionsOf } from '../../artifact/remote/read.ts'
 import type { RemoteStore } from '../../artifact/remote/store.ts'
 import type { UploadEvents } from '../../artifact/remote/uploader.ts'
 import { findSetting, type Sources } from '../../config/find.ts'
+import { artifactsUrlOf } from '../../base/bucket-dir.ts'
 import { RankzeroError } from '../../base/errors.ts'
 import { HttpClient } from '../../http/index.ts'
 import { noBucketError } from '../../s3/core-address.ts'
@@ -58,7 +59,7 @@ export class RemoteArtifacts {
   constructor(dir: string, url: string | undefined, sources: Sources, project?: string) {
     this.#project = project
     this.#dir = dir
-    this.#ask = (work) => withRemote(url, sources, work)
+    this.#ask = (work) => withRemote(url ?? artifactsUrlOf(dir), sources, work)
   }
 
   /**

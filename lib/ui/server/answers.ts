@@ -3,6 +3,7 @@ import { createReadStream, readFileSync } from 'node:fs'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'
 import { gzipSync } from 'node:zlib'
+import { withBucketUrls } from '../../base/bucket-dir.ts'
 import { messageOf } from '../../base/errors.ts'
 import { ownFile } from '../../base/package.ts'
 import { ArtifactData } from '../artifacts/data.ts'
@@ -97,7 +98,7 @@ export class Answers {
       await this.#answer(request, response)
     } catch (error) {
       // A run that was removed, or that is damaged, is no reason to end.
-      this.#say(request, response, 500, messageOf(error))
+      this.#say(request, response, 500, withBucketUrls(messageOf(error)))
     }
   }
 

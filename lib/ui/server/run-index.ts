@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import { withBucketUrls } from '../../base/bucket-dir.ts'
 import { monotonicMs } from '../../base/clock.ts'
 import { PLAIN_METRIC_BYTES, type Layout } from '../../reader/catalog/core-packed.ts'
 import { isUnchanged } from '../../reader/catalog/fingerprint.ts'
@@ -106,7 +107,7 @@ export class RunIndex {
     const hasMore = runs.length < changed.length
     const now = hasMore ? changed[runs.length - 1]!.since : this.#now
     return {
-      now, isPart: hasMore || !isOver, dir: this.#source.dir, runs,
+      now, isPart: hasMore || !isOver, dir: withBucketUrls(this.#source.dir), runs,
       gone: [...this.#gone].filter(([, at]) => at > since && at <= now).map(([id]) => id),
       ...(!isOver && { unread: this.#unread }),
       ...(isPaged && { namesVersion: this.namesVersion }),

@@ -13,5 +13,7 @@ export class IndexSchedule {
 
   async finish(): Promise<void> {}
 
+  async describe(): Promise<void> {}
+
   async releaseSpace(): Promise<void> {}
 }

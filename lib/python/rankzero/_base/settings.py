@@ -6,6 +6,7 @@ import os
 import re
 from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Tuple
 
+from .bucket_dir import bucket_mount_of, is_bucket_url, local_dir_of
 from .limits import EXIT_TIMEOUT_MS, OVERFLOW_CAP_BYTES
 from .texts import as_native, path_bytes
 
@@ -77,10 +78,23 @@ def is_url(text: str) -> bool:
 def read_path(raw: Any) -> str:
     text = read_text(raw)
     if is_url(text):
-        raise ValueError("a URL, but only local paths are supported; mount the bucket or copy the files")
+        raise ValueError("a URL, but only local paths are supported here")
     if text == "~" or text.startswith("~/"):
         text = os.path.expanduser(text)
     return os.path.abspath(text)
+
+
+def read_runs_dir(raw: Any) -> str:
+    """A path, or a bucket as the local directory that stands for it."""
+    text = read_text(os.fspath(raw) if isinstance(raw, os.PathLike) else raw)
+    if is_bucket_url(text):
+        return local_dir_of(text)
+    if not is_url(text):
+        return read_path(text)
+    if text.split(":")[0].lower() in ("gs", "gcs", "az", "abfs", "abfss", "wasb", "wasbs"):
+        raise ValueError("Google Cloud Storage and Azure do not support the conditional writes of the S3 "
+                         "API, which keep two jobs from overwriting a run")
+    raise ValueError("a URL, but only local paths and s3:// are supported")
 
 
 def read_seconds(raw: Any) -> int:
@@ -163,13 +177,28 @@ def _shared_directory(path: str, say: Callable[[str], None]) -> str:
     return as_native(text)
 
 
+def _writable(path: str, say: Callable[[str], None]) -> str:
+    """Training must not stop, so a bucket mount is replaced by a local directory."""
+    driver = bucket_mount_of(path)
+    if driver is None:
+        return path
+    local = os.path.expanduser("~/rankzero")
+    if not os.path.isabs(local) or bucket_mount_of(local) is not None:
+        local = "/var/tmp/rankzero-runs-%d" % os.getuid()
+    say("%s is on a bucket mount (%s), which cannot store a run safely, so runs are stored in %s instead. To "
+        "keep them, write to the bucket directly: set RANKZERO_DIR to s3://BUCKET/PREFIX."
+        % (path, driver, local))
+    return local
+
+
 def read_settings(code: Dict[str, Any], env: Env, say: Callable[[str], None]) -> Settings:
     finder = _Finder(code, env, say)
     project = ("RANKZERO_PROJECT", "COMET_PROJECT_NAME", "MLFLOW_EXPERIMENT_NAME")
     tags = ("RANKZERO_TAGS", "COMET_START_EXPERIMENT_TAGS")
     exit_timeout = finder.find("exit_timeout", ("RANKZERO_EXIT_TIMEOUT",), read_seconds, "seconds")
     cap = finder.find("overflow_cap", ("RANKZERO_OVERFLOW_CAP",), read_bytes, "bytes")
-    directory = finder.find("dir", ("RANKZERO_DIR",), read_path, "a path") or os.path.abspath("rankzero")
+    given = finder.find("dir", ("RANKZERO_DIR",), read_runs_dir, "a path or s3://BUCKET/PREFIX")
+    directory = _writable(given or os.path.abspath("rankzero"), say)
     if is_url(env.get("RANKZERO_SHM_DIR") or ""):
         finder.find("shm_dir", ("RANKZERO_SHM_DIR",), read_path, "a path")
     return Settings(

@@ -14,7 +14,7 @@ from .._rank.select_run import Where
 from ..errors import RankzeroError
 from .agent import NATIVE_VARIABLES, NOT_FOR_DAEMONS
 
-REFUSALS = ("USAGE", "NO_SUCH_RUN", "COLLISION", "NOT_READABLE", "NOT_WRITABLE")
+REFUSALS = ("USAGE", "NO_SUCH_RUN", "COLLISION", "NOT_READABLE", "NOT_WRITABLE", "UNAVAILABLE")
 """The errors that init() raises. After any other, training goes on."""
 
 

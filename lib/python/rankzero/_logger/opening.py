@@ -12,7 +12,7 @@ from .._base.limits import (
     RING_BYTES, STEP_MAX, TAGS_MAX,
 )
 from .._base.process import Facts, pid_namespace
-from .._base.settings import Settings
+from .._base.settings import Settings, read_settings
 from .._base.texts import as_utf8
 from .._base.values import plain
 from .._journal.deferred import open_journal
@@ -138,7 +138,7 @@ def open_child(who: Who, owner: Owner, options: Mapping[str, Any]) -> WorkerRun:
     """A further journal of the parent's run, for the parent's rank. Nobody waits for it at the exit."""
     env, _, identity, node, _, say = who
     cli = _find_cli(env, say)
-    directory = owner.dir or os.path.abspath(env.get("RANKZERO_DIR") or "rankzero")
+    directory = owner.dir or read_settings({}, env, lambda line: None).dir
     job = owner.job or owner.meeting
     origin = {
         **_origin(who, directory, cli), "meeting": owner.meeting, "run": None, "rank": owner.rank,

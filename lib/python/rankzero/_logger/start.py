@@ -45,7 +45,7 @@ from .worker_run import WorkerRun
 
 OF_A_RUN = ("RANKZERO_RUN", "RANKZERO_MEETING", "RANKZERO_SUPERVISOR", "RANKZERO_HEAD")
 """What a supervisor tells its children of its run: void together."""
-NAMED = ("project", "name", "key", "group", "notes")
+NAMED = ("project", "name", "key", "group", "notes", "dir")
 """What init() may be given, and the launch may say otherwise."""
 
 _opening = threading.RLock()
@@ -69,11 +69,12 @@ def init(
     fork_step: Optional[int] = None,
     mesh: Any = None,
     mode: Optional[str] = None,
+    dir: Union[str, "os.PathLike[str]", None] = None,
 ) -> Run:
     """Starts a run, or returns the active one. Call it on every rank.
 
     After `end()`, the next call starts a new run. Under `rankzero run`, flags and environment variables
-    override `project`, `name`, `key`, `group` and `notes`; otherwise these arguments win.
+    override `project`, `name`, `key`, `group`, `notes` and `dir`; otherwise these arguments win.
 
     In a child process, such as a data loader worker, it returns the parent's run, and values count for the
     parent's rank. A child or thread that passes a different `project`, `name`, `key` or `config` gets its own
@@ -110,6 +111,8 @@ def init(
             `rows(by=...)`.
         mode: With `disabled`, every call succeeds without starting a process or writing a file. Defaults to
             `RANKZERO_MODE`, or `enabled`.
+        dir: The directory or `s3://BUCKET/PREFIX` that contains the runs. Defaults to `RANKZERO_DIR`, or
+            `./rankzero`.
 
     Raises:
         RankzeroError: `rank`, `world_size` and `local_rank` are inconsistent, `world_size` exceeds 2^20,
@@ -271,7 +274,8 @@ def _start(options: Dict[str, Any], config: str) -> Run:
     elif owner is not None and _has_its_rank(owner, who.identity):
         return _child_of(who, owner, options, config)
     who = _with_mesh(who, options["mesh"])
-    _forget_ended_run(who.env, read_settings({}, who.env, lambda line: None).dir, who.say)
+    directory = read_settings({"dir": options["dir"]}, who.env, lambda line: None).dir
+    _forget_ended_run(who.env, directory, who.say)
     key = _shared_key(who, options)
     place = select_run.where_to(who.env, who.facts, who.identity, who.named, owner, key, config)
     if place.is_taken:

@@ -56,9 +56,13 @@ def live_frame(run_dir: Optional[str], dir: Optional[Path], height: int, proxy: 
     return LiveFrame(link + view, int(height))
 
 
+def _absolute(dir: Path) -> str:
+    return str(dir) if "://" in str(dir) else os.path.abspath(dir)
+
+
 def _server_of(dir: Optional[Path]) -> Server:
     # Without `dir`, the command chooses the directory, based on these.
-    key = (os.getcwd(), os.environ.get("RANKZERO_DIR", "")) if dir is None else (os.path.abspath(dir),)
+    key = (os.getcwd(), os.environ.get("RANKZERO_DIR", "")) if dir is None else (_absolute(dir),)
     if key not in _servers or _servers[key].process.poll() is not None:
         _servers[key] = _start(dir)
     return _servers[key]
@@ -67,7 +71,7 @@ def _server_of(dir: Optional[Path]) -> Server:
 def _start(dir: Optional[Path]) -> Server:
     argv = [*command_of("show the dashboard"), "ui", "--notebook", "--port", "0"]
     if dir is not None:
-        argv += ["--dir", os.path.abspath(dir)]
+        argv += ["--dir", _absolute(dir)]
     with tempfile.TemporaryFile() as errors:
         try:
             # Its own session, because interrupting a cell signals the kernel's whole process group.

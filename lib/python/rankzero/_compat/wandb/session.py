@@ -10,6 +10,7 @@ from functools import partial
 from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence
 
 from ..._base.bounded_io import read_aside
+from ..._base.bucket_dir import is_bucket_url
 from ..._logger import exit_hooks, start
 from ..._logger.config import Config
 from ...errors import RankzeroError
@@ -104,7 +105,9 @@ class Session:
             if run_id and is_own_id and target.options.get("rank") is None:
                 described["name"] = described["name"] or run_id
             capture = False if setting_of("console", {}, settings, os.environ) == "off" else None
-            run = _start({**described, "config": config, "capture": capture, **target.options}, is_mirror)
+            root = str(options.get("dir") or os.environ.get("WANDB_DIR"))
+            own = {"config": config, "capture": capture, "dir": root if is_bucket_url(root) else None}
+            run = _start({**described, **own, **target.options}, is_mirror)
         session = cls(run, target, described, setting_of("mode", options, settings, os.environ) == "shared")
         if run.resumed:
             session._restore()

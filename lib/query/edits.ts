@@ -49,6 +49,10 @@ export function readEdits(dir: string): RunEdits | null {
     reported.add(path)
     return null
   }
+  return editsOf(stored)
+}
+
+export function editsOf(stored: Record<string, unknown>): RunEdits {
   const { name, group, notes, addedTags, removedTags, archived } = stored
   return {
     ...(typeof name === 'string' && { name }),

@@ -1,0 +1,292 @@
+/** The part of an aggregator that follows its ledger into the bucket. The aggregator never waits for it. */
+import { existsSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
+import { present } from '../base/assert.ts'
+import { monotonicMs, sleep } from '../base/clock.ts'
+import { messageOf, RankzeroError } from '../base/errors.ts'
+import { BUCKET_COMMIT_MS } from '../base/limits.ts'
+import type { Notice } from '../journal/notices.ts'
+import type { Head } from '../ledger/bucket-head.ts'
+import type { Entry, Ledger } from '../ledger/index.ts'
+import type { Holder } from '../lock/index.ts'
+import { unusedPath } from '../lock/resume.ts'
+import { Kind } from '../record/index.ts'
+import type { RunStatus } from '../record/run-status.ts'
+import type { Batch } from '../wire/index.ts'
+import { consoleFilesIn, patchesIn, uploadFile } from './attachments.ts'
+import { claimKey, type Claim } from './keys.ts'
+import { KEY_POLL_MS, LAST_COMMIT_MS, START_MS, URGENT_COMMIT_MS } from './limits.ts'
+import { ownSource, removeRun } from './manage.ts'
+import { Publisher } from './publisher.ts'
+import { isLasting, RunStore } from './store.ts'
+import { Writer } from './writer.ts'
+
+export interface Followed {
+  ledger: Ledger
+  /** The status of the applied entries. It counts them. */
+  status: () => RunStatus
+  /** There is a new notice, or `withBacklog` has something new to say. */
+  changed: () => void
+  report: (line: string) => void
+}
+
+/** A process has come or gone, or the run has changed its state. */
+const URGENT_NOTES = new Set(['joined', 'ended', 'session', 'cut'])
+
+/** Undefined if the work takes longer. It then goes on, and its failure is ignored. */
+function within<T>(ms: number, work: Promise<T>): Promise<T | undefined> {
+  work.catch(() => {})
+  return Promise.race([work, sleep(ms, true).then(() => undefined)])
+}
+
+const codeOf = (error: unknown): string => (error instanceof RankzeroError ? error.code : '')
+
+export class Uploader {
+  readonly notices: Notice[] = []
+  readonly #dir: string
+  readonly #store: RunStore
+  /** Whether a refusal at startup can still stop the job before it trains. */
+  readonly #mayRefuse: boolean
+  /** The startup no longer waits for the bucket. */
+  #isAway = false
+  #writer: Writer | null = null
+  #followed: Followed | null = null
+  #publisher: Publisher | null = null
+  #publishing: Promise<void> | null = null
+  #timer: NodeJS.Timeout | undefined
+  /** Infinity during a commit. */
+  #dueAt = Infinity
+  #isUrgent = false
+  #isStopped = false
+  #fault = ''
+  #isFenced = false
+  #isComplete = false
+  /** The run keys and patches that the bucket has. */
+  readonly #stored = new Set<string>()
+  #asked: { of: string; at: number; holder: Holder | null } | null = null
+
+  constructor(dir: string, mayRefuse: boolean) {
+    this.#dir = dir
+    this.#store = new RunStore(dirname(dir))
+    this.#mayRefuse = mayRefuse
+  }
+
+  /** @throws RankzeroError NOT_WRITABLE or UNAVAILABLE if the run could never be stored. */
+  async verify(): Promise<void> {
+    await this.#atStart(() => this.#store.verify())
+  }
+
+  /** Who holds the key on another machine. During an outage that is nobody, and the claim is made later. */
+  readonly claim = async (claim: Claim): Promise<Holder | null> => {
+    const of = JSON.stringify([claim.project, claim.key])
+    if (this.#asked?.of === of && monotonicMs() - this.#asked.at < KEY_POLL_MS) return this.#asked.holder
+    const asking = this.#isAway ? undefined : this.#store.verify().then(() => claimKey(this.#store, claim))
+    const holder = asking && (await within(START_MS, asking).catch(() => undefined))
+    if (holder === null) this.#stored.add(of)
+    // A holder that was seen stays one until the bucket says otherwise.
+    const known = holder === undefined && this.#asked?.of === of ? this.#asked.holder : (holder ?? null)
+    this.#asked = { of, at: monotonicMs(), holder: known }
+    return known
+  }
+
+  /** Takes a run that the bucket has, before anything is added to it. @throws RankzeroError COLLISION. */
+  async take(ledger: Ledger): Promise<void> {
+    const writer = (this.#writer = new Writer(this.#store, ownSource(this.#dir, ledger)))
+    if (writer.source.own.known === null) return
+    const pos = ledger.append([])
+    await this.#atStart(() => writer.commit(() => ({ pos, isOpen: true })))
+  }
+
+  follow(followed: Followed): void {
+    this.#followed = followed
+    this.#writer ??= new Writer(this.#store, ownSource(this.#dir, followed.ledger))
+    this.#publisher = new Publisher(this.#writer, () => this.#commit())
+    this.#isAway = false
+    this.#dueAt = -Infinity
+    this.#schedule(URGENT_COMMIT_MS)
+  }
+
+  applied(entry: Entry, batch?: Batch): void {
+    const isUrgent =
+      entry.type === 'note'
+        ? URGENT_NOTES.has(entry.kind)
+        : batch?.payloads.some(({ kind }) => kind === Kind.checkpoint || kind === Kind.event)
+    if (isUrgent === true) this.hurry()
+  }
+
+  /** Commits soon, unless the bucket is away. */
+  hurry(): void {
+    if (this.#dueAt === Infinity) this.#isUrgent = true
+    else if (this.#fault === '' && monotonicMs() + URGENT_COMMIT_MS < this.#dueAt)
+      this.#schedule(URGENT_COMMIT_MS)
+  }
+
+  /** The status with what the bucket lacks, in its row of `backends`. */
+  withBacklog(status: RunStatus): RunStatus {
+    const behind = status.books.admitted - (this.#writer?.source.own.known?.points ?? 0)
+    const lacksEnd = status.state === 'ended' && !this.#isComplete
+    const own = {
+      pending: Math.max(behind, lacksEnd ? 1 : 0),
+      ...(this.#fault !== '' && { state: 'retrying', fault: this.#fault }),
+    }
+    const backends = status.backends.map((one) => (one.name === 'bucket' ? { ...one, ...own } : one))
+    return { ...status, backends }
+  }
+
+  /** Commits what there is now, for a process that is about to exit. It tries for `ms`. */
+  async flush(ms = LAST_COMMIT_MS): Promise<void> {
+    this.#stop()
+    const until = monotonicMs() + Math.max(ms, LAST_COMMIT_MS)
+    while (this.#followed !== null && !this.#isFenced) {
+      const isDone = await this.#attempt(() => this.#commitAndClaim(), until)
+      if (isDone !== false || monotonicMs() + URGENT_COMMIT_MS >= until) return
+      await sleep(URGENT_COMMIT_MS)
+    }
+  }
+
+  /** After `flush` and the last pass of the indexer. */
+  async finish(ms: number): Promise<void> {
+    if (!this.#isComplete) return
+    const { run, own } = present(this.#writer, 'a writer after a commit').source
+    const isUnused = existsSync(unusedPath(this.#dir)) && this.#followed?.status().members.length === 0
+    const work = async (): Promise<void> => {
+      await this.#publishing
+      if (isUnused) return removeRun(this.#store, run, own.holder)
+      await this.#publish(await this.#commit(), true)
+      for (const name of consoleFilesIn(this.#dir).filter((one) =>
+        /^console\/(role-[^/]+\/)?rank/.test(one),
+      )) {
+        // Each machine has the output of its own jobs.
+        const key = `${run}/${name.replace('/', `/${own.holder}/`)}`
+        await uploadFile(this.#store, key, join(this.#dir, name))
+      }
+    }
+    await this.#attempt(work, monotonicMs() + Math.max(ms, LAST_COMMIT_MS))
+  }
+
+  close(): void {
+    this.#stop()
+    this.#followed = null
+    this.#store.close()
+  }
+
+  async #atStart(request: () => Promise<unknown>): Promise<void> {
+    if (this.#isAway) return
+    try {
+      this.#isAway =
+        (await within(
+          START_MS,
+          request().then(() => true),
+        )) === undefined
+    } catch (error) {
+      this.#isAway = true
+      if (!this.#mayRefuse || !isLasting(error)) return
+      if (!['FENCED', 'LOCK_HELD'].includes(codeOf(error))) throw error
+      throw new RankzeroError('COLLISION', messageOf(error), 'start the job again when that one has ended')
+    }
+  }
+
+  #stop(): void {
+    this.#isStopped = true
+    clearTimeout(this.#timer)
+  }
+
+  #schedule(ms: number): void {
+    clearTimeout(this.#timer)
+    if (this.#isStopped) return
+    this.#dueAt = monotonicMs() + ms
+    this.#timer = setTimeout(() => void this.#round(), ms)
+  }
+
+  async #round(): Promise<void> {
+    const begun = monotonicMs()
+    this.#dueAt = Infinity
+    this.#isUrgent = false
+    await this.#attempt(async () => {
+      const head = await this.#commitAndClaim()
+      this.#publishing ??= this.#publish(head, false)
+        .catch((error: unknown) => this.#failed(error))
+        .finally(() => (this.#publishing = null))
+    })
+    const restMs = Math.max(URGENT_COMMIT_MS, begun + BUCKET_COMMIT_MS - monotonicMs())
+    this.#schedule(this.#isUrgent && this.#fault === '' ? URGENT_COMMIT_MS : restMs)
+  }
+
+  async #commit(): Promise<Head> {
+    const head = await present(this.#writer, 'a writer before a commit').commit(() => {
+      const status = present(this.#followed, 'an open aggregator').status()
+      return { pos: status.ledger?.entries ?? 0, status, isOpen: status.state !== 'ended' }
+    })
+    this.#isComplete = !head.isOpen
+    return head
+  }
+
+  async #commitAndClaim(): Promise<Head> {
+    const head = await this.#commit()
+    const { run, project, key } = present(head.status, 'a committed status')
+    const of = JSON.stringify([project, key])
+    if (key === run || this.#stored.has(of)) return head
+    const other = await claimKey(this.#store, { project, key, run }, 'add')
+    this.#stored.add(of)
+    if (other !== null) {
+      const both = `run ${other.run} on host ${other.host} took key '${key}' while the bucket was unavailable`
+      this.#notify('key', `${both}. Both runs are stored, and the key means the newer one`)
+    }
+    return head
+  }
+
+  async #publish(head: Head, isLast: boolean): Promise<void> {
+    for (const name of patchesIn(this.#dir).filter((one) => !this.#stored.has(one))) {
+      await uploadFile(this.#store, `${head.run}/${name}`, join(this.#dir, name))
+      this.#stored.add(name)
+    }
+    await this.#publisher?.publish(head, isLast)
+  }
+
+  /** Whether the work succeeded; undefined if another try is pointless. */
+  async #attempt(work: () => Promise<unknown>, until?: number): Promise<boolean | undefined> {
+    try {
+      const done = work().then(() => true)
+      if (!(await (until === undefined ? done : within(until - monotonicMs(), done)))) {
+        throw new Error(`the upload to ${this.#store.url} did not finish within the exit timeout`)
+      }
+      if (this.#fault !== '') this.#followed?.report(`${this.#store.url} is available again`)
+      if (!this.#isFenced) this.#fault = ''
+      this.#followed?.changed()
+      return true
+    } catch (error) {
+      await this.#failed(error)
+      return isLasting(error) ? undefined : false
+    }
+  }
+
+  async #failed(error: unknown): Promise<void> {
+    if (this.#isFenced || this.#followed === null) return
+    const remedy = error instanceof RankzeroError ? `; ${error.remedy}` : ''
+    if (this.#fault === '')
+      this.#followed.report(`cannot upload run ${basename(this.#dir)}: ${messageOf(error)}`)
+    this.#fault = messageOf(error)
+    this.#isFenced = codeOf(error) === 'FENCED'
+    if (!this.#isFenced) {
+      const kept = 'Training continues, and new data is only on this machine until an upload succeeds'
+      return this.#notify('fault', `${messageOf(error)}${remedy}. ${kept}`)
+    }
+    this.#stop()
+    this.#notify(
+      'fenced',
+      `${messageOf(error)}. This job continues, but its new data is only in ${this.#dir}/`,
+    )
+    await this.#withdraw()
+  }
+
+  /** What it cannot delete is left to the successor. */
+  async #withdraw(): Promise<void> {
+    if (this.#publisher !== null) await within(START_MS, this.#publisher.withdraw()).catch(() => {})
+  }
+
+  #notify(id: string, line: string): void {
+    if (!this.notices.some((one) => one.id === `bucket:${id}`))
+      this.notices.push({ id: `bucket:${id}`, line })
+    this.#followed?.changed()
+  }
+}

@@ -1,0 +1,14 @@
+/** 100 runs over four learning rates. Every fifth has a rewind, which discards its best validation loss. */
+import { init } from 'rankzero'
+
+for (let n = 0; n < 100; n++) {
+  const run = init({ name: `trial-${n}`, config: { lr: [0.1, 0.01, 0.001, 0.0003][n % 4], seed: n } })
+  run.define('val/loss', { reduce: 'max' })
+  for (let step = 0; step < 5; step++) run.log({ 'val/loss': 2 + Math.sin(n * n + step), loss: -1 }, { step })
+  if (n % 5 === 0) {
+    const state = run.stateDict()
+    run.log({ 'val/loss': 0 }, { step: 5 })
+    run.loadStateDict(state)
+  }
+  await run.end()
+}
