@@ -180,6 +180,22 @@ export const OWN_TRIALS = [
     measures: { logging: lower('calls/s', '≤ 5'), idle: lower('calls/s', '≤ 1') },
   }),
   own({
+    name: 'bucket-write', title: '8 ranks × 30 metrics × 2 steps/s to a bucket', script: 'bucket-write.js',
+    measures: {
+      'requests': lower('per hour', '≤ 500'), 'sent': lower('MB per hour'),
+      'between commits': lower('s', '≤ 15'), 'resume of a lost machine': lower('requests', '≤ 20'),
+    },
+  }),
+  own({
+    name: 'bucket-read', title: 'resuming and reading runs in a bucket', script: 'bucket-read.js',
+    measures: {
+      'resume, 10,000 steps': lower('requests', '≤ 20'), 'resume, 100,000 steps': lower('requests', '≤ 20'),
+      'checkpoint to commit': lower('s', '≤ 3'), 'list again': lower('requests', '≤ 5'),
+      'idle dashboard': lower('requests', '≤ 0'), 'first chart': lower('s', '≤ 2'),
+      'rows/': lower('%', '≤ 25'),
+    },
+  }),
+  own({
     name: 'read', title: 'reading 1 M points of 4 ranks as rows, beside pandas with CSV and Parquet',
     script: 'read.js',
     measures: {

@@ -8,7 +8,7 @@ export const GROWTH_LIMITS = { rows: 2, 'first chart': 1.5, resume: 1.3 }
 export const DISK_LIMIT = 14
 const BASELINE_LIMITS = { rows: 3, 'first chart': 2, resume: 4, 'ten runs': 5 }
 export const TABLE_ROWS = ['rows', 'first chart', 'resume', 'sync', 'pyarrow', 'DuckDB', 'TensorBoard']
-export const DISK_KINDS = ['total', 'ledger', 'segments', 'pyramid', 'snapshots', 'other']
+export const DISK_KINDS = ['total', 'ledger', 'segments', 'rows', 'pyramid', 'snapshots', 'other']
 export const SHORT_LIVE_STEPS = 2000
 export const SHAPES = {
   day: { ...USUAL, steps: 200_000 },

@@ -124,6 +124,7 @@ export function copyRun(run) {
 const FILE_KINDS = {
   ledger: /^ledger\./,
   segments: /^(points|superseded)\//,
+  rows: /^(rows\/|run\.parquet)/,
   pyramid: /^derived\/pyramid/,
   snapshots: /^derived\/state/,
   other: /^/,
