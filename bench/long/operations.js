@@ -12,7 +12,14 @@ const { openLedger } = await importDist('ledger/index.js')
 /** As the dashboard's page: buckets per chart, and the pause before it asks again for a partial answer. */
 const [BUCKETS, PARTIAL_MS] = [800, 250]
 const RANKZERO = [process.execPath, CLI]
-const PROVISIONAL = { state: 'ended', status: 'finished', members: [], backends: [], processes: [] }
+const PROVISIONAL = {
+  state: 'ended',
+  status: 'finished',
+  members: [],
+  backends: [],
+  processes: [],
+  params: [],
+}
 
 export const aggregatorArguments = ({ meeting, id, dir }) => [
   'aggregator',
@@ -40,7 +47,10 @@ export async function syncedRun(space, { ranks, metrics, steps, spareSteps = 0, 
       .train(steps / launches)
       .finish()
   const books = { logged: 0, admitted: 0, pending: 0, lost: 0 }
-  writeFileSync(join(run.dir, 'status.json'), JSON.stringify({ ...PROVISIONAL, run: run.id, books }))
+  writeFileSync(
+    join(run.dir, 'status.json'),
+    JSON.stringify({ ...PROVISIONAL, run: run.id, project: 'default', books }),
+  )
   const sync = await space.measure([...RANKZERO, 'sync', '--dir', dirname(run.dir), run.id])
   await space.measure([...RANKZERO, ...aggregatorArguments(run), '--closing', '--alone'])
   checkClose('the number of points after sync', readStatus(run.dir).books.admitted, pointsOf(run))

@@ -1,7 +1,7 @@
 /** Derived files as real processes write them: at the end of `rankzero run`, and in `rankzero sync`. */
 import { spawn, spawnSync, type SpawnSyncReturns } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { readEndpoint } from '../../lib/backend/local.ts'
@@ -64,6 +64,17 @@ test('sync only warns if it cannot index, and indexes a run that has no derived 
   rmSync(join(dir, 'derived'))
   expect(sync().status).toBe(0)
   await withLedger((ledger) => expectIndexed(ledger, last))
+})
+
+test('sync indexes a run whose run.parquet cannot be written', async () => {
+  const table = join(dir, 'run.parquet')
+  removeDerived(dir)
+  rmSync(table, { force: true })
+  mkdirSync(table)
+  expect(sync()).toMatchObject({ status: 0, stderr: expect.stringContaining('cannot index run') })
+  expect(await withLedger((ledger) => isIndexed(ledger, last))).toBe(true)
+  rmSync(table, { recursive: true })
+  expect(sync()).toMatchObject({ status: 0, stderr: '' })
 })
 
 test('status names sync while the Parquet files of an ended run are incomplete', async () => {

@@ -53,8 +53,7 @@ export async function reindex({ run, dir }: FoundRun, lockDir: string): Promise<
     }
     ledger = openAsItIs(dir)
     const [term, total] = [ledger.term(), lastPosition(ledger)]
-    writeRunTable(dir)
-    if (isIndexed(ledger, total)) return
+    if (isIndexed(ledger, total)) return writeRunTable(dir)
     const lock = await lockIndex({ run, dir }, lockDir)
     try {
       const onProgress = (done: number): void => bar.show(done, total)
@@ -67,6 +66,7 @@ export async function reindex({ run, dir }: FoundRun, lockDir: string): Promise<
       lock.release()
     }
     bar.finish(total)
+    writeRunTable(dir)
   } catch (error) {
     bar.clear()
     say(
