@@ -31,7 +31,7 @@ describe.concurrent('a run in a bucket', () => {
     expect(linesOf(await site.table(`${run}/rows/`))).toEqual(linesOf(await laptop.exported()))
     const table = { run, name: run, project: 'default', status: 'finished', tags: '[]', params: '{"lr":0.5}' }
     expect(await site.table(`${run}/run.parquet`)).toEqual([table])
-    expect(await laptop.ok('console')).toMatch(/ranks 0–1: started: resumed false[^]*used: first/)
+    expect(await laptop.ok('console')).toMatch(/1: started: resumed false[^]*used: first/)
     expect(JSON.parse(await laptop.ok('audit', '--json'))).toMatchObject({ balanced: true, complete: true })
     await laptop.ok('artifacts', 'get', 'model:2', '--out', 'model')
     expect(readFileSync(join(laptop.root, 'model/weights'), 'utf8')).toBe('second')

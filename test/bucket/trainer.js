@@ -15,7 +15,9 @@ const {
   options,
 } = JSON.parse(process.argv[2])
 const run = init({ config: { lr: 0.5 }, ...options })
-const saved = checkpoint && existsSync(checkpoint) ? JSON.parse(readFileSync(checkpoint, 'utf8')) : null
+// A late rank of the first job must not load what rank 0 has just saved.
+const saved =
+  run.resumed && checkpoint && existsSync(checkpoint) ? JSON.parse(readFileSync(checkpoint, 'utf8')) : null
 if (saved !== null) run.loadStateDict(saved.run)
 const first = saved === null ? (run.lastStep ?? -1) + 1 : saved.step + 1
 console.log(`started: resumed ${run.resumed}, last step ${run.lastStep}, first step ${first}`)
