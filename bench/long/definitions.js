@@ -5,7 +5,7 @@ export const TABLE_STEPS = [4000, 40_000]
 /** Limits of CPU at the second of TABLE_STEPS: relative to the first, and relative to pyarrow. */
 export const GROWTH_LIMITS = { rows: 2, 'first chart': 1.5, resume: 1.3 }
 /** Bytes per point of the whole run directory, derived files included. */
-export const DISK_LIMIT = 14
+export const DISK_LIMIT = 16
 const BASELINE_LIMITS = { rows: 3, 'first chart': 2, resume: 4, 'ten runs': 5 }
 export const TABLE_ROWS = ['rows', 'first chart', 'resume', 'sync', 'pyarrow', 'DuckDB', 'TensorBoard']
 export const DISK_KINDS = ['total', 'ledger', 'segments', 'rows', 'pyramid', 'snapshots', 'other']

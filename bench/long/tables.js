@@ -25,7 +25,9 @@ function figuresOf(trial) {
   const path = benchPath(`results/long-${trial}.json`)
   if (!existsSync(path)) return null
   const { rows, machine } = JSON.parse(readFileSync(path, 'utf8'))
-  const figure = (measure) => format(median(rows.find((row) => row.measure === measure).samples))
+  // One round does not justify a third digit.
+  const figure = (measure) =>
+    format(Number(median(rows.find((row) => row.measure === measure).samples).toPrecision(2)))
   return Object.assign(figure, { machine: `${machine.cores} cores of an ${machine.cpu}` })
 }
 
