@@ -119,7 +119,7 @@ def version_of(root: str) -> str:
 
 def client_files(root: str) -> Dict[str, bytes]:
     files = _below(os.path.join(root, "lib", "python", "rankzero"), "rankzero")
-    return {path: data for path, data in files.items() if path.endswith((".py", "/py.typed"))}
+    return {path: data for path, data in files.items() if path.endswith((".py", "/py.typed", ".md"))}
 
 
 def _leading_to(client: str, path: str) -> bytes:

@@ -13,7 +13,7 @@ const run = (program: string, args: string[], env: NodeJS.ProcessEnv = {}): [num
 
 const packageFiles = (site: string): string[] =>
   readdirSync(join(site, 'rankzero'), { recursive: true, encoding: 'utf8' })
-    .filter((name) => /\.(py|typed)$/.test(name)).sort()
+    .filter((name) => /\.(py|typed|md)$/.test(name)).sort()
 
 it('pip install ./lib/python works without a network, and the package is whole', () => {
   const dir = scratch('disk')
