@@ -66,7 +66,7 @@ it.each([
   ['never waits for the network', 'bounds/network'],
   ['even if processes die by `kill -9`', 'scenario/deaths'],
   ['Python 3.8 or newer', 'python/road.long'],
-  ['torchrun, mpirun', 'launchers/jobs'],
+  ['or mpirun', 'launchers/jobs'],
   ['horovodrun', 'launchers/examples.alone'],
   ['a preempted job', 'launchers/preempted'],
   ['continues its run', 'scenario/resume-or-create'],

@@ -141,7 +141,7 @@ describe('what README and guide say is what the code says', () => {
     const settings = fromRoot('docs/reference/settings.md')
     const variables = prose.match(/RANKZERO_[A-Z_]+/g) ?? []
     expect(variables.filter((name) => !settings.includes(`\`${name}\``))).toEqual([])
-    for (const path of ['./rankzero', '~/.rankzero/locks']) expect(settings).toContain(`| ${path} |`)
+    for (const path of ['./rankzero', '~/.rankzero/locks']) expect(settings).toContain(`default: ${path} |`)
     expect(shmDir({})).toBe(`/dev/shm/rankzero-${process.getuid?.()}`)
     expect(pendingDirs('./rankzero').map((path) => path.replace(/^.*rankzero\/(?=\.?pending)/, '')))
       .toEqual(['.pending', 'pending'])

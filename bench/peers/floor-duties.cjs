@@ -1,5 +1,5 @@
 /**
- * For floor.cjs: the work that docs/reference/protocol.md and guarantees.md demand of any implementation,
+ * For floor.cjs: the work that docs/contributing/protocol.md and guarantees.md demand of any implementation,
  * each piece as one call of a library or of the kernel. Nothing is validated, and nothing follows from it.
  */
 'use strict'

@@ -1,5 +1,5 @@
 /**
- * The handshake by which an exiting trainer waits for the end of its run (docs/reference/journal.md).
+ * The handshake by which an exiting trainer waits for the end of its run (docs/contributing/journal.md).
  *
  * Owner and agent both keep the journal open, so the handshake outlives the file's name, and the trainer
  * never has to read the run directory, whose disk may hang or belong to another node. No method throws.

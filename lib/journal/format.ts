@@ -1,5 +1,5 @@
 /**
- * Where everything is in a journal; docs/reference/journal.md shows it as pictures, golden.json as bytes.
+ * Where everything is in a journal; docs/contributing/journal.md shows it as pictures, golden.json as bytes.
  *
  * In: header pages and records as typed arrays. Out: offsets, header encode and decode, the check of one
  * record.

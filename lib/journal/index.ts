@@ -3,7 +3,7 @@
  *
  * In: values and payloads of one instance. Out: its records, in order, to any process that may read the
  * files.
- * Invariants: docs/reference/journal.md. A full journal never blocks and never overwrites what is
+ * Invariants: docs/contributing/journal.md. A full journal never blocks and never overwrites what is
  * not safe; losses are counted.
  * It starts nobody and sends nothing.
  */

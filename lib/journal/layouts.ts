@@ -1,7 +1,7 @@
 /**
  * The layouts that a writer has defined: their names for reports of losses, their records for the repeats.
  *
- * Repeats (docs/reference/journal.md, "Ring"): a reader that lost a definition to damage finds it again at
+ * Repeats (docs/contributing/journal.md, "Ring"): a reader that lost a definition to damage finds it again at
  * the next lap or segment.
  */
 import { RECORD_BYTES_MAX } from './limits.ts'

@@ -1,6 +1,6 @@
 /**
  * The batch blob, its constants and number codings; both directions of each coding stand side by side here.
- * docs/reference/protocol.md draws the layout. Offsets and modes are format: whoever changes them raises
+ * docs/contributing/protocol.md draws the layout. Offsets and modes are format: whoever changes them raises
  * BATCH_VERSION.
  */
 import { damaged } from './damaged.ts'

@@ -1,6 +1,6 @@
 /**
  * Room wire: what agent and aggregator say to each other, as bytes. Pure: no I/O, no clock.
- * docs/reference/protocol.md describes it.
+ * docs/contributing/protocol.md describes it.
  *
  * In: records, bodies, bytes. Out: frames, batches. A batch is encoded once, by the agent, and stored as it
  * is in spool and ledger. It does not decide what to send, resend or admit (agent/uplink/core-uplink.ts,

@@ -22,7 +22,7 @@
 /* As in shapes.py. A call with this many names goes to Python, which has its values packed by pack(). */
 #define WIDE_NAMES 4096
 
-/* The format is in docs/reference/journal.md. Cells are indexes of doubles in the journal's header. */
+/* The format is in docs/contributing/journal.md. Cells are indexes of doubles in the journal's header. */
 enum { KIND_VALUES = 2, FLAG_WEIGHT = 1, CELL_EVEN = 16, CELL_ODD = 18, CELL_HEAD = 23 };
 typedef struct { uint32_t commit, size; uint64_t mark; uint32_t layout, count; double step, time; } Head;
 #define COMMIT_BYTES sizeof(uint32_t)

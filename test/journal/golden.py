@@ -1,4 +1,4 @@
-"""Reads golden.json with Python's standard library, from docs/reference/journal.md alone.
+"""Reads golden.json with Python's standard library, from docs/contributing/journal.md alone.
 
 Exits 1 at the first difference.
 """

@@ -146,7 +146,7 @@ function make(): object {
     }),
   ]
   return {
-    about: 'docs/reference/journal.md as bytes. Files are "<length>:<hex>", then zeros. Read by golden.py.',
+    about: 'docs/contributing/journal.md as bytes. Files are "<length>:<hex>", then zeros. See golden.py.',
     crc: [
       { hex: '', crc: 0 },
       { hex: Buffer.from('123456789').toString('hex'), crc: crc32(Buffer.from('123456789')) },

@@ -254,18 +254,17 @@ export function boundsPage(): string {
     'assume the default `--exit-timeout` and a machine that is not overloaded. COMMAND is your training',
     'command. A row that begins with `…` is a case of the row above.',
     '',
-    'Names that begin with `RANKZERO_` are [settings](settings.md); the others are constants in the source.',
-    'A process cannot interrupt its own read of a hung disk, so rankzero probes disks in a subprocess that',
-    'it can abandon.',
+    'Those with a [setting](settings.md) in parentheses can be changed. `test/reference/bounds.ts` has the',
+    'constants and the test of each.',
     ...PARTS.flatMap(({ title, rows }) => [
       '',
       `## ${title}`,
       '',
-      '| Waiting for | Seconds | Defined by | On timeout | Tests |',
-      '|---|---|---|---|---|',
-      ...rows.map(([path, ms, made, left, test]) => {
-        const tests = test.split(', ').map((one) => `\`${one}\``).join(', ')
-        return `| ${path} | ${seconds(ms)} | ${made} | ${left} | ${tests} |`
+      '| Waiting for | Seconds | On timeout |',
+      '|---|---|---|',
+      ...rows.map(([path, ms, made, left]) => {
+        const setting = /RANKZERO_\w+|--[a-z-]+/.exec(made)?.[0]
+        return `| ${path} | ${seconds(ms)}${setting === undefined ? '' : ` (\`${setting}\`)`} | ${left} |`
       }),
     ]),
     '',

@@ -27,8 +27,18 @@ export async function collectHelp(path: string[] = []): Promise<Help[]> {
   return all
 }
 
+/** With their continuation lines. `drill` has another `--dir`. */
+const COMMON = /^ {2}(--dir <D> +Set the|--config <FILE>|-h, --help).*\n?(?: {4,}\S.*\n?)*/gm
+
+const withoutCommon = (text: string): string =>
+  text
+    .replace(COMMON, '')
+    .replace(/^Options:\n(\n|$(?![^]))/m, '')
+    .trimEnd()
+
 export function cliPage(all: readonly Help[]): string {
   const commands = all.filter(({ path }) => path.length === 1).map(({ path }) => path[0]!)
+  const common = all.find(({ path }) => path[0] === 'status')?.text.match(COMMON) ?? []
   return [
     '# Command line',
     '',
@@ -38,11 +48,15 @@ export function cliPage(all: readonly Help[]): string {
     '',
     commands.map((name) => `[${name}](#rankzero-${name})`).join(' · '),
     '',
+    'These options are listed only here. Every command has `--help`, and all that use runs have the others:',
+    '',
+    `\`\`\`text\n${common.join('')}\`\`\``,
+    '',
     ...all.flatMap(({ path, text }) => [
       `${path.length > 1 ? '###' : '##'} ${['rankzero', ...path].join(' ')}`,
       '',
       '```text',
-      text,
+      withoutCommon(text),
       '```',
       '',
     ]),

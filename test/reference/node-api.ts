@@ -141,16 +141,21 @@ function markdownOf(doc: string): string {
 
 function blocksOf({ name, doc, signature, members }: Entry, owner = ''): string[] {
   const fields = members.filter(({ params }) => params === null)
-  const rows = fields.map((field) => [`\`${field.name}\``, `\`${field.signature}\``, markdownOf(field.doc)])
-  const table = [['Field', 'Type', 'Description'], ['---', '---', '---'], ...rows]
-    .map((cells) => `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`)
-    .join('\n')
+  // An inline type has the JSDoc of its own fields.
+  const typeOf = (text: string): string =>
+    text
+      .replace(/\/\*\*.*?\*\//g, '')
+      .replace(/(?<=\w)\s*\n\s*(?=\w)/g, '; ')
+      .replace(/\s+/g, ' ')
+  const list = fields.map(
+    (field) => `- \`${field.name}: ${typeOf(field.signature)}\`: ${markdownOf(field.doc)}`,
+  )
   const separator = name.startsWith('[') ? '' : '.'
   return [
     owner === '' ? `### \`${name}\`` : `#### \`${owner}${separator}${name}\``,
     ...(signature === '' ? [] : [`\`\`\`ts\n${signature}\n\`\`\``]),
     markdownOf(doc),
-    ...(fields.length === 0 ? [] : [table]),
+    ...(fields.length === 0 ? [] : [list.join('\n')]),
     ...members.filter(({ params }) => params !== null).flatMap((method) => blocksOf(method, name)),
   ]
 }

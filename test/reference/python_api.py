@@ -105,9 +105,22 @@ def type_of(annotation):
     return re.sub(r"^Optional\[(.*)\]$", r"\1 | None", text)
 
 
-def table(header, rows):
-    lines = [header, ["---"] * len(header), *rows]
-    return "\n".join("| " + " | ".join(cell.replace("|", "\\|") for cell in line) + " |" for line in lines)
+def shown_type(kind):
+    """The signature shows which arguments may be None."""
+    return "" if kind == "Any" else f" (`{kind.replace(' | None', '')}`)"
+
+
+def public_members(node):
+    return [one for one in node.body if isinstance(one, ast.FunctionDef) and not one.name.startswith("_")]
+
+
+def is_property(member):
+    return "property" in map(ast.unparse, member.decorator_list)
+
+
+def properties_of(node):
+    members = filter(is_property, public_members(node))
+    return {one.name: " ".join(parse_docstring(one, one.name)[0].split()) for one in members}
 
 
 def render(heading, title, node, function=None):
@@ -124,13 +137,12 @@ def render(heading, title, node, function=None):
     described = entries(sections.get("Args", ""))
     assert list(described) == [name for name, _, _ in params], f"Args of {title} differ from its signature"
     if params:
-        rows = [(f"`{name}`", f"`{kind}`", described[name]) for name, kind, _ in params]
-        yield table(("Argument", "Type", "Description"), rows)
+        yield "\n".join(f"- `{name}`{shown_type(kind)}: {described[name]}" for name, kind, _ in params)
     if details:
         yield details
-    if "Attributes" in sections:
-        rows = [(f"`{name}`", text) for name, text in entries(sections["Attributes"]).items()]
-        yield table(("Attribute", "Description"), rows)
+    attributes = {**entries(sections.get("Attributes", "")), **({} if function else properties_of(node))}
+    if attributes:
+        yield "\n".join(f"- `.{name}`: {text}" for name, text in attributes.items())
     if "Returns" in sections:
         yield "**Returns:** " + " ".join(sections["Returns"].split())
     for error, text in entries(sections.get("Raises", "")).items():
@@ -147,10 +159,9 @@ def document(module, title):
         yield from render("###", title, node, find(node, "__init__"))
     else:
         yield from render("###", title, node)
-        for member in node.body:
-            if isinstance(member, ast.FunctionDef) and not member.name.startswith("_"):
-                is_property = "property" in map(ast.unparse, member.decorator_list)
-                yield from render("####", f"{title}.{member.name}", member, None if is_property else member)
+        for member in public_members(node):
+            if not is_property(member):
+                yield from render("####", f"{title}.{member.name}", member, member)
 
 
 paragraphs = [INTRO, " · ".join(f"[{name}](#{name.lower().replace(' ', '-')})" for name in SECTIONS)]

@@ -25,21 +25,19 @@ export function settingsPage(): string {
   return [
     '# Settings',
     '',
-    'Generated from `lib/config/settings.ts`. Each setting comes from the first source that has a value:',
-    '`init()` arguments, `rankzero run` flags, environment variables, the configuration file, the central',
-    'configuration, then the default. Under `rankzero run`, flags and environment variables override',
-    '`init()` for project, name, key, group, notes and dir. See [Configuration](configuration.md).',
+    'Generated from `lib/config/settings.ts`. [Configuration](configuration.md) says which source wins.',
     '',
-    '- In a configuration file, use the name in the first column.',
+    '- The first name of a setting is that in a configuration file. `init()` marks an argument of that call.',
+    '- A setting without a default is unset.',
     '- Sizes are in bytes, or have a unit such as `4MiB` (binary) or `4MB` (decimal).',
     '- Seconds can be fractional.',
     '- An empty environment variable counts as unset.',
     '- For a secret, the environment variable holds the value and a configuration file holds a reference.',
     ...Object.entries(SECTIONS).flatMap(([title, section]) => [
       '', `## ${title}`, '',
-      '| Setting | Flag | Environment variable | `init()` | Format | Default | Description |',
-      '|---|---|---|---|---|---|---|',
-      ...Object.keys(section).map((name) => rowOf(name as SettingName)),
+      '| Setting | Value | Description |',
+      '|---|---|---|',
+      ...(Object.keys(section) as SettingName[]).flatMap((name, _, all) => rowOf(name, all)),
     ]),
     '', '## Other variables', '', 'rankzero sets most of these itself, for the processes it starts.', '',
     '| Variable | Description |', '|---|---|',
@@ -48,13 +46,25 @@ export function settingsPage(): string {
   ].join('\n')
 }
 
-function rowOf(name: SettingName): string {
-  const { env, code, kind, help, more } = settingOf(name)
-  const variables = env.map((variable) => `\`${variable}\``).join(', ')
-  const flag = flagOf(name)
-  const meaning = `${help[0]!.toUpperCase()}${help.slice(1)}${more === undefined ? '' : `. ${more}`}`
-  return `| ${[
-    fileNameOf(name), flag === undefined ? '' : `\`${flag}\``, variables, code ? 'yes' : '', kind.form,
-    shownDefault(name), meaning,
-  ].join(' | ')} |`
+/** The setting that an OpenTelemetry setting replaces for one signal. */
+const replacedBy = (name: SettingName): string | undefined =>
+  /^Replaces `(\w+)` for \w+$/i.exec(settingOf(name).help)?.[1]
+
+function namesOf(name: SettingName): string {
+  const { env, code } = settingOf(name)
+  const names = [fileNameOf(name), flagOf(name), ...env, code ? 'init()' : undefined]
+  return names.flatMap((one) => (one === undefined ? [] : `\`${one}\``)).join(', ')
+}
+
+function rowOf(name: SettingName, section: readonly SettingName[]): string[] {
+  if (replacedBy(name) !== undefined) return []
+  const { kind, help, more } = settingOf(name)
+  const signals = section.filter((other) => replacedBy(other) === name).map(namesOf)
+  const sentences = [
+    help.charAt(0).toUpperCase() + help.slice(1), more,
+    signals.length === 0 ? undefined : `For one signal: ${signals.join('; ')}`,
+  ]
+  const shown = shownDefault(name)
+  const value = kind.form + (shown === 'none' && !kind.form.includes('none') ? '' : `; default: ${shown}`)
+  return [`| ${namesOf(name)} | ${value} | ${sentences.filter(Boolean).join('. ')} |`]
 }

@@ -233,7 +233,7 @@ it('rankzero compare says what differs, and from which step', async () => {
     place,
     `
 import glob, json, os, time, rankzero
-statuses = lambda: [json.load(open(path)) for path in glob.glob(os.environ["RANKZERO_DIR"] + "/*/status.json")]
+statuses = lambda: [json.load(open(one)) for one in glob.glob(os.environ["RANKZERO_DIR"] + "/*/status.json")]
 for name, lr, steps in ("plain", 0, 6), ("tuned", 0.25, 5):
     with rankzero.init(name=name, config={"optimizer": {"lr": lr}, "seed": 1}) as run:
         for step in range(steps): run.log({"loss": 1 + lr * (step // 2), "time/step": lr}, step=step)

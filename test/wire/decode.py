@@ -1,4 +1,4 @@
-"""Reads golden.json by docs/reference/protocol.md alone (standard library) and compares.
+"""Reads golden.json by docs/contributing/protocol.md alone (standard library) and compares.
 
 Exits 1 at the first difference.
 """

@@ -1,7 +1,7 @@
 /**
  * Golden vectors: golden.json holds bytes and their meaning for any language; decode.py reads them by
- * docs/reference/protocol.md alone. After a wanted change of the format: RANKZERO_GOLDEN=write npx vitest run
- * test/wire/golden
+ * docs/contributing/protocol.md alone. After a wanted change of the format:
+ * RANKZERO_GOLDEN=write npx vitest run test/wire/golden
  */
 import { spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -52,7 +52,7 @@ it('the golden bytes are read as what they mean', () => {
   }
 })
 
-it('a decoder in another language, written from docs/reference/protocol.md, reads the same', () => {
+it('a decoder in another language, written from docs/contributing/protocol.md, reads the same', () => {
   const ran = spawnSync('python3', [join(import.meta.dirname, 'decode.py'), file], { encoding: 'utf8' })
   expect([ran.stdout, ran.stderr, ran.status]).toEqual([
     `${golden.frames.length} frames, ${golden.batches.length} batches agree\n`, '', 0,

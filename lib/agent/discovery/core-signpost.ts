@@ -1,5 +1,5 @@
 /**
- * The signpost's answers (docs/reference/protocol.md): which ports it may have, where it sends whom. Pure.
+ * The signpost's answers (docs/contributing/protocol.md): which ports it may have, where it sends whom. Pure.
  *
  * In: frames of agents that look for the head, and of the head. Out: the answer. A head on this node is
  * believed first, then what a head elsewhere said within SIGNPOST_FRESH_MS, of several the highest term.

@@ -1,5 +1,5 @@
 /**
- * Entries of a ledger as messages of a topic, and back. Pure. docs/reference/protocol.md has the format.
+ * Entries of a ledger as messages of a topic, and back. Pure. docs/contributing/protocol.md has the format.
  *
  * A message explains itself: whoever reads from any place on knows run and instance. Its value is the batch
  * as it is in the ledger, or the JSON of what else there is; its header `rankzero` is the JSON of About.

@@ -173,7 +173,7 @@ export class Journal {
     return found
   }
 
-  /** docs/reference/journal.md, "Record". */
+  /** docs/contributing/journal.md, "Record". */
   #believe(spot: Spot): void {
     const { bytes, at } = spot
     const { sender } = this

@@ -1,6 +1,6 @@
 // Takes the pictures of README and guide: `npm run picture`, on a machine that does nothing else.
 import { spawn } from 'node:child_process'
-import { mkdirSync, readdirSync, rmSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -51,22 +51,53 @@ for (const [name, hash] of [['run-page', new URL(link).hash], ['browser', '#/?sm
   await sleep(2000)
   await page.screenshot({ path: join(ROOT, `docs/guide/${name}.png`) })
 }
-const spiky = rankzero('run', '--nproc', '8', '--', process.execPath, join(import.meta.dirname, 'spike.js'))
-await new Promise((done) => spiky.on('close', done))
-const newest = readdirSync(join(folder, 'rankzero')).filter((name) => /^\d{8}-/.test(name)).sort().at(-1)
-await page.goto(new URL(`#/run/${newest}`, page.url()).href)
+async function open(hash) {
+  await page.goto(new URL(hash, page.url()).href)
+  await sleep(2000)
+  const keep = page.getByRole('button', { name: 'Make it my view' })
+  if (await keep.isVisible()) await keep.click()
+}
+async function take(name) {
+  await page.mouse.move(0, 0)
+  await sleep(1500)
+  await page.screenshot({ path: join(ROOT, `docs/guide/${name}.png`) })
+}
+/** Returns the ID of the run. */
+async function train(...words) {
+  await new Promise((done) => rankzero('run', ...words).on('close', done).stderr.resume())
+  return readdirSync(join(folder, 'rankzero')).filter((name) => /^\d{8}-/.test(name)).sort().at(-1)
+}
+
+run.kill('SIGINT')
+await new Promise((done) => run.on('close', done))
+await open('#/sweep')
+const filter = page.getByPlaceholder('Filter').first()
+await filter.fill('ranks=2')
+await take('sweep')
+await filter.fill('')
+
+const spike = join(import.meta.dirname, 'spike.js')
+await open(`#/run/${await train('--nproc', '8', '--', process.execPath, spike)}`)
 const plot = page.locator('.chart[aria-busy=false] .u-over').first()
-await page.getByRole('button', { name: 'Make it my view' }).click()
 await page.getByText('8 ranks, finished').waitFor()
 await sleep(1000)
 const { width } = await plot.boundingBox()
 await plot.click({ position: { x: (width * 137) / 199, y: 10 } })
 await page.locator('.step-moves li').first().waitFor()
-await page.mouse.move(0, 0)
-await sleep(1000)
-await page.screenshot({ path: join(ROOT, 'docs/guide/step-panel.png') })
+await take('step-panel')
+
+const [, script] = /```py\n([^]*?)```/.exec(readFileSync(join(ROOT, 'docs/guide/loss-spikes.md'), 'utf8'))
+await open(`#/run/${await train('--nproc', '4', '--', 'python3', '-c', script)}`)
+await page.getByPlaceholder('Search metrics').fill('layers/*/grad_norm')
+await take('heatmap')
+
+const slowly = '--fault straggler --step 1500 --steps 1750'.split(' ')
+const faults = [join(ROOT, 'examples/pytorch-ddp/faults.py'), ...slowly]
+const torchrun = [join(ROOT, '.cache/venv/bin/torchrun'), '--nproc-per-node', '4']
+await open(`#/run/${await train('--name', 'slow-shard', '--', ...torchrun, ...faults)}`)
+await page.getByText('Ranks', { exact: true }).first().click()
+await take('ranks')
+
 await browser.close()
 server.kill()
-run.kill('SIGINT')
-await new Promise((done) => run.on('close', done))
 rmSync(folder, { recursive: true })

@@ -1,4 +1,4 @@
-"""Where everything is in a journal: offsets and encoders. The format itself is docs/reference/journal.md.
+"""Where everything is in a journal: offsets and encoders. The format itself is docs/contributing/journal.md.
 
 Little-endian. Records are 8-byte aligned. Every word that another process polls is an aligned double (or the
 u32 of a commit word) and is stored through memoryview.cast: struct.pack_into clears its bytes first, which a

@@ -86,7 +86,7 @@ def read_facts() -> Facts:
 
 
 def temporary_suffix() -> str:
-    """Half made by a process that can be recognised: docs/reference/journal.md, "Files of one instance"."""
+    """Half made by a recognisable process: docs/contributing/journal.md, "Files of one instance"."""
     pid = os.getpid()
     return ".%d-%d-%d.tmp" % (pid_namespace(), pid, proc_start(pid))
 

@@ -1,7 +1,7 @@
 """Layouts: interned sets of metric names, how their values are packed, and what of them was lost.
 
-Repeats (docs/reference/journal.md, "Ring"): a reader that lost a definition to damage finds it again at the
-next lap or segment.
+Repeats (docs/contributing/journal.md, "Ring"): a reader that lost a definition to damage finds it again at
+the next lap or segment.
 """
 import struct
 from typing import Any, Callable, Dict, List, Sequence, Tuple

@@ -1,6 +1,6 @@
 """Space in the mapped ring: where the next record may go. Offsets grow for ever; the place is offset % size.
 
-Invariants (docs/reference/journal.md, "Ring"): a record never wraps; bytes from tail to head are never
+Invariants (docs/contributing/journal.md, "Ring"): a record never wraps; bytes from tail to head are never
 written again before the agent raised the tail.
 """
 import zlib

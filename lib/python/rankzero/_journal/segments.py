@@ -1,6 +1,6 @@
 """Segments: append-only files of records, made when there is no ring or it is full.
 
-Invariants (docs/reference/journal.md, "Segments"): n+1 is made only when n will never be written again; a
+Invariants (docs/contributing/journal.md, "Segments"): n+1 is made only when n will never be written again; a
 failed write leaves no part of a record behind. It never deletes: the agent does, once all of a
 segment is safe elsewhere.
 """

@@ -1,0 +1,52 @@
+/** The guides whose examples need nothing but the wheel, and the agent skill, typed as they stand. */
+import { readFileSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { expect, it, type TestContext } from 'vitest'
+import { BIN, WheelPlace } from './packages/wheel.ts'
+import { blocksOf, commandsOf, expectShown, FILE_NAME } from './pages.ts'
+
+const SKILL = 'lib/python/rankzero/skills/rankzero/SKILL.md'
+
+async function follow({ onTestFinished }: TestContext, ...pages: string[]): Promise<WheelPlace> {
+  const place = new WheelPlace()
+  onTestFinished(() => place.dispose())
+  for (const { language, text } of pages.flatMap(blocksOf)) {
+    const name = FILE_NAME.exec(text)?.[1]
+    if (name !== undefined) writeFileSync(join(place.root, name), text)
+    expect(language).toBe(name === undefined ? 'console' : 'py')
+    for (const one of name === undefined ? commandsOf(text) : []) {
+      const shell = ['/bin/bash', '-o', 'pipefail', '-c', `exec 2>&1\n${one.command}`]
+      const { stdout, code } = await place.run(shell, { PATH: `${BIN}:${process.env['PATH']}` }, place.root)
+      expect(code, `${one.command}\n${stdout}`).toBe(0)
+      expectShown(one, stdout)
+    }
+  }
+  return place
+}
+
+it('finds the step and the rank of a loss spike', async (context) => {
+  const place = await follow(context, 'docs/guide/loss-spikes.md')
+  const sample = place.rows('latest', '--metric', 'train/loss', '--steps', '50:', '--samples', '1')
+  expect(sample).toMatchObject([{ step: 137, maxRank: 2 }])
+})
+
+it('logs rewards and completions of two roles to one run', async (context) => {
+  const place = await follow(context, 'docs/guide/reinforcement-learning.md')
+  expect(place.runs()).toHaveLength(1)
+  expect(place.status()).toMatchObject({ status: 'finished', assets: { count: 4 } })
+  expect(place.points('latest', '--metric', 'reward').filter(({ superseded }) => !superseded)).toHaveLength(
+    80,
+  )
+})
+
+it('records a wandb script', async (context) => {
+  const place = await follow(context, 'docs/guide/from-wandb.md')
+  expect(place.rows('latest', '--metric', 'loss').map(({ count }) => count)).toEqual(Array(100).fill(2))
+})
+
+it('installs the skill from the wheel, and its commands work', async (context) => {
+  const place = await follow(context, 'docs/guide/automation.md', SKILL)
+  const installed = readFileSync(join(place.root, '.agents/skills/rankzero', basename(SKILL)), 'utf8')
+  expect(installed).toMatch(/^---\nname: rankzero\ndescription: (?!.*: ).{1,1024}\n---\n/)
+  expect(installed).toBe(readFileSync(join(import.meta.dirname, '..', SKILL), 'utf8'))
+})
