@@ -15,7 +15,7 @@ const ENTRIES = [
   'agent/limits', 'base/limits', 'daemon/limits', 'indexer/limits', 'state/limits',
 ]
 // Segments use a few functions of hyparquet, which as packages would load a dozen modules.
-const isOurs = (id) => /^([./]|zod(\/|$)|hyparquet(-writer)?\/src\/)/.test(id)
+const isOurs = (id) => /^([./]|zod(\/|$)|hyparquet(-writer)?\/src\/|hyparquet$)/.test(id)
 
 const shared = { platform: 'node', external: (id) => !isOurs(id) }
 
