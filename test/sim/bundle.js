@@ -70,6 +70,8 @@ export async function bundle(mutation = null, pace = 'small') {
       if (PACKAGES.test(source)) return { id: source, external: true }
       if (!from.startsWith('lib/')) return null
       const name = source.startsWith('.') ? relative(ROOT, join(ROOT, from, '..', source)) : source
+      // Loaded only for a run in a bucket, which test/bucket/ covers.
+      if (name === 'lib/bucket/index.ts') return { id: name, external: true }
       const isMixed = pace === 'mixed' && from.startsWith('lib/agent/') && name === 'lib/base/cadence.ts'
       const seam = isMixed ? 'cadence.ts' : SEAMS[name]
       return seam === undefined ? null : join(HERE, 'seams', seam)

@@ -174,5 +174,6 @@ export const copyFileSync = (from: string): never => { throw new SystemError('EN
 export const linkSync = (from: string): never => { throw new SystemError('ENOTSUP', 'link', from) }
 export const symlinkSync = linkSync
 export const readlinkSync = (path: string): never => { throw new SystemError('EINVAL', 'readlink', path) }
+export const realpathSync = (path: string): string => path
 export const utimesSync = (): void => {}
 export { constants, createReadStream, createWriteStream } from 'node:fs'
