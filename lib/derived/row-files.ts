@@ -8,6 +8,8 @@ import { ParquetBuilder, repeatsOf, withoutNulls, type Repeat } from './parquet.
 /** `metric` is an ID. `isNull` is 1 if the row has no value. Without a `count`, it has no extremes. */
 export const ROW_AT = { metric: 0, step: 1, time: 2, value: 3, min: 4, max: 5, count: 6, isNull: 7 } as const
 export const ROW_STRIDE = 8
+/** What a page without values may hold. */
+const PAGE_SLACK_BYTES = 64
 
 const INTEGERS = ['step', 'time', 'count'] as const
 const DOUBLES = ['value', 'min', 'max'] as const
@@ -115,8 +117,10 @@ export function decodeRows(file: Uint8Array, { blocks, chunks, hasValue }: RowIn
   for (const name of [...INTEGERS, ...DOUBLES]) {
     const [chunk, isDouble, to] = [chunks[name], DOUBLES.some((one) => one === name), ROW_AT[name]]
     const page = file.subarray(chunk[0], chunk[0] + chunk[1])
+    // One column is far smaller than all of them.
+    const plain = isDouble ? gunzipSync(page, { maxOutputLength: rows.byteLength + PAGE_SLACK_BYTES }) : page
     // The copy starts at a multiple of 8 bytes.
-    const values = decodeChunk(new Uint8Array(isDouble ? gunzipSync(page) : page), chunk)
+    const values = decodeChunk(new Uint8Array(plain), chunk)
     const [flag, absent] = name === 'value' ? [ROW_AT.isNull, 1] : [ROW_AT.count, isDouble ? 0 : -1]
     for (let at = 0, next = 0; at < rows.length; at += ROW_STRIDE) {
       rows[at + to] = rows[at + flag] === absent ? NaN : (values[next++] ?? NaN)

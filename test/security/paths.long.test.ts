@@ -72,7 +72,7 @@ describe('a name that leads elsewhere', () => {
 /** A relay has to decompress the batches of its topic (docs/reference/security.md). */
 const KAFKA_CODECS = 'backend/kafka/library.js'
 
-it('no input is decompressed, except for Kafka batches', () => {
+it('no input is decompressed without a size limit, except for Kafka batches', () => {
   const roots = ['lib', 'native'].map((name) => resolve(import.meta.dirname, '../..', name))
   // What is compiled in build/ is not ours: SQLite inflates on demand.
   const isOurs = (name: string): boolean => /\.(ts|py|c|js)$/.test(name) && !name.startsWith('build/')
@@ -81,8 +81,9 @@ it('no input is decompressed, except for Kafka batches', () => {
     .map((name) => readFileSync(join(root, name), 'utf8')))
   expect(sources.length).toBeGreaterThan(200)
   // Calls and archives go out compressed; what comes in is not asked for that way (undici inflates nothing).
-  const calls = 'gzip|gzipSync|createDeflateRaw|constants, deflateSync|crc32 as \\w+'
+  const calls = 'gzip|gzipSync|createDeflateRaw|constants, (deflate|gzip)Sync|gunzipSync|crc32 as \\w+'
   const packs = new RegExp(`^import \\{ (${calls}) \\} from 'node:zlib'$`, 'gm')
   const inflates = /node:zlib|\b(inflate|gunzip|unzip|brotli)\w*\(|\.decompress|import (gzip|bz2|lzma)/
-  expect(sources.filter((text) => inflates.test(text.replace(packs, '')))).toEqual([])
+  const limited = /gunzipSync\(\w+, \{ maxOutputLength: /g
+  expect(sources.filter((text) => inflates.test(text.replace(packs, '').replace(limited, '')))).toEqual([])
 })
