@@ -27,8 +27,8 @@ const PAGES = [
 ]
 
 describe('documents', () => {
-  it.each(['security', 'guarantees'])('docs/reference/%s.md names tests that there are', (document) => {
-    const named = [...read(`docs/reference/${document}.md`).matchAll(NAMED)].map((found) => found[1]!)
+  it.each(['contributing/security', 'reference/guarantees'])('%s names tests that there are', (document) => {
+    const named = [...read(`docs/${document}.md`).matchAll(NAMED)].map((found) => found[1]!)
     expect(named.length).toBeGreaterThan(8)
     expect(named.filter((name) => !existsSync(join(ROOT, 'test', `${name}.test.ts`)))).toEqual([])
   })

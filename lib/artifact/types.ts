@@ -39,7 +39,7 @@ export interface Version extends Omit<NewVersion, 'files'> {
   state: 'complete' | 'incomplete'
   /** Tags, as key-value pairs. */
   tags: Record<string, string>
-  /** False if an earlier release recorded `metrics`, which may then be from a later step. */
+  /** False if `metrics` may be from a later step. See docs/reference/compatibility.md. */
   metricsVerified: boolean
 }
 

@@ -46,8 +46,8 @@ export async function runProgram(argv: readonly string[], commands: readonly Sub
     .version(VERSION, '-V, --version', 'Show the version')
     .helpCommand(false)
     .addHelpText('after', `
-RUN is a run ID, a unique prefix or suffix of one, a run directory, or "latest" (the most recently started
-run). Exit statuses are listed in docs/reference/errors.md.
+RUN is a run ID, a unique prefix or suffix of one, a run key, a name, a run directory, or "latest" (the most
+recently started run). Exit statuses are listed in docs/reference/errors.md.
 
 Example:
   rankzero run -- torchrun --nproc-per-node 4 train.py

@@ -1,4 +1,5 @@
 /** Generates docs/reference/cli.md from the `--help` output of the built CLI. */
+import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { resolve } from 'node:path'
 import { promisify } from 'node:util'
@@ -27,38 +28,86 @@ export async function collectHelp(path: string[] = []): Promise<Help[]> {
   return all
 }
 
-/** With their continuation lines. `drill` has another `--dir`. */
-const COMMON = /^ {2}(--dir <D> +Set the|--config <FILE>|-h, --help).*\n?(?: {4,}\S.*\n?)*/gm
+/** An argument or option with its continuation lines. */
+const ENTRY = /^ {2}(?:-|[A-Z]+ {2}).*(?:\n {4,}\S.*)*\n?/gm
+/** An entry that this many commands share is described once. */
+const SHARED_FROM = 4
 
-const withoutCommon = (text: string): string =>
-  text
-    .replace(COMMON, '')
-    .replace(/^Options:\n(\n|$(?![^]))/m, '')
-    .trimEnd()
+const flat = (entry: string): string => entry.trim().replace(/\s+/g, ' ')
+const nameOf = (entry: string): string => entry.trim().replace(/ {2}[^]*/, '')
+
+/** By command: the start of paragraphs that another page has, and the link that replaces them. */
+const ELSEWHERE: Record<string, [starts: string[], link: string]> = {
+  run: [
+    [
+      'Run:',
+      'COMMAND:',
+      'Nodes and data:',
+      'Backends:',
+      'Comet:',
+      'Several runs:',
+      'Shutdown:',
+      'Exit status:',
+    ],
+    '[Settings](settings.md) describes each option. See also [signals](ranks.md#signals), ' +
+      '[timeouts](bounds.md) and\n[several runs in one job](guarantees.md#8-every-program-finds-its-run).',
+  ],
+  runs: [['Filters ('], 'See the [syntax of filters](filters.md).'],
+  status: [['States that need'], 'See the [run states](endings.md#states).'],
+  export: [
+    ['Row columns:', 'Point columns:', 'In CSV,'],
+    'See the [columns and formats](rows.md#row-fields).',
+  ],
+  artifacts: [['Commands:'], ''],
+  'artifacts gc': [['The first rule'], 'See the [retention rules](artifacts.md#retention).'],
+  sync: [
+    ['sync then builds', 'If the head node'],
+    'It also builds [derived files](run-directory.md#derived-files), and completes a run ' +
+      '[whose head node is lost](failover.md).',
+  ],
+  config: [['Commands:'], ''],
+  audit: [['Points per rank', 'Points per backend'], 'See the [counts](rows.md#point-accounting).'],
+}
+
+function sectionOf({ path, text }: Help, shared: ReadonlyMap<string, string>): string[] {
+  const [starts, link] = ELSEWHERE[path.join(' ')] ?? [[], '']
+  const paragraphs = text.split('\n\n')
+  const stale = starts.filter((start) => !paragraphs.some((one) => one.startsWith(start)))
+  assert.deepEqual(stale, [], `the help of ${path.join(' ')} has no such paragraphs`)
+  const shown = paragraphs
+    .filter((one) => !starts.some((start) => one.startsWith(start)))
+    .map((one) => one.replace(ENTRY, (entry) => (shared.has(flat(entry)) ? '' : entry)).trimEnd())
+    .filter((one) => !/^\w+:$/.test(one))
+    .join('\n\n')
+  const omitted = (text.match(ENTRY) ?? [])
+    .filter((entry) => !shown.includes(entry.trimEnd()))
+    .flatMap((entry) => /^--(?!dir |config )\S+/.exec(nameOf(entry)) ?? [])
+  const options =
+    omitted.length > 0 ? `Further options: ${omitted.map((name) => `\`${name}\``).join(', ')}.` : ''
+  const heading = `${path.length > 1 ? '###' : '##'} rankzero ${path.join(' ')}`
+  return [heading, `\`\`\`text\n${shown}\n\`\`\``, `${options}\n${link}`.trim()].filter(Boolean)
+}
 
 export function cliPage(all: readonly Help[]): string {
-  const commands = all.filter(({ path }) => path.length === 1).map(({ path }) => path[0]!)
-  const common = all.find(({ path }) => path[0] === 'status')?.text.match(COMMON) ?? []
-  return [
+  const commands = all.filter(({ path }) => path.length > 0)
+  const entries = commands.flatMap(({ text }) => text.match(ENTRY) ?? [])
+  const shared = new Map(
+    entries
+      // Its fields differ between commands, so one name would have several meanings.
+      .filter((entry) => nameOf(entry) !== '--json')
+      .filter((entry) => entries.filter((other) => flat(other) === flat(entry)).length >= SHARED_FROM)
+      .map((entry) => [flat(entry), nameOf(entry)]),
+  )
+  const names = commands.flatMap(({ path }) => (path.length === 1 ? path : []))
+  const paragraphs = [
     '# Command line',
-    '',
-    'This page is generated from `--help` output. To update it, run `npx vitest run test/reference -u`.',
-    '[Settings](settings.md) lists the matching environment variables and defaults, and [Errors](errors.md)',
-    'lists the exit statuses.',
-    '',
-    commands.map((name) => `[${name}](#rankzero-${name})`).join(' · '),
-    '',
-    'These options are listed only here. Every command has `--help`, and all that use runs have the others:',
-    '',
-    `\`\`\`text\n${common.join('')}\`\`\``,
-    '',
-    ...all.flatMap(({ path, text }) => [
-      `${path.length > 1 ? '###' : '##'} ${['rankzero', ...path].join(' ')}`,
-      '',
-      '```text',
-      withoutCommon(text),
-      '```',
-      '',
-    ]),
-  ].join('\n')
+    '<!-- Generated from --help. Update with `npx vitest run test/reference -u`. -->',
+    names.map((name) => `[${name}](#rankzero-${name})`).join(' · '),
+    '`rankzero --version` prints the version, and [Errors](errors.md) lists the exit statuses. Every ' +
+      'command has `--help`, and all\nthat use [runs](ranks.md#naming-a-run) have `--dir` and `--config`. ' +
+      'Where a command does not describe one of these, it means:',
+    [...shared].map(([entry, name]) => `- \`${name}\`:${entry.slice(name.length)}`).join('\n'),
+    ...commands.flatMap((help) => sectionOf(help, shared)),
+  ]
+  return `${paragraphs.join('\n\n')}\n`
 }

@@ -139,7 +139,35 @@ function markdownOf(doc: string): string {
     .replace(/^@throws RankzeroError/gm, '- **Throws:**')
 }
 
+/** Methods that behave as in Python, whose page has the details. The test of links checks that it does. */
+const AS_IN_PYTHON: Record<string, string> = {
+  Run:
+    'params text alert asset artifact use image video table histogram confusion ' +
+    'html other tags name define stateDict loadStateDict resume',
+  RunReader: 'rows points histograms confusions rename tag note archive delete',
+  Artifacts: 'alias tag diff lineage audit',
+}
+
+/** Types whose fields another page describes, with its section. */
+const FIELDS_ELSEWHERE: Record<string, string> = {
+  Finding: 'diagnosis.md#where-findings-appear',
+  Goodput: 'diagnosis.md#goodput',
+  RowsOptions: 'python-api.md#runsrows',
+}
+
+function linkToPython({ name, doc, signature }: Entry, owner: string): string {
+  const anchor = (owner + name.replace(/[A-Z]/g, '_$&')).toLowerCase()
+  const [summary] = doc.split(/(?<=\.)\s/)
+  return `- [\`${signature}\`](python-api.md#${anchor}): ${summary}`
+}
+
 function blocksOf({ name, doc, signature, members }: Entry, owner = ''): string[] {
+  const elsewhere = FIELDS_ELSEWHERE[name]
+  if (elsewhere !== undefined)
+    return [`### \`${name}\``, `${markdownOf(doc)} See [its fields](${elsewhere}).`]
+  const methods = members.filter(({ params }) => params !== null)
+  const shared = methods.filter((method) => AS_IN_PYTHON[name]?.split(' ').includes(method.name))
+  const links = shared.map((method) => linkToPython(method, name))
   const fields = members.filter(({ params }) => params === null)
   // An inline type has the JSDoc of its own fields.
   const typeOf = (text: string): string =>
@@ -156,7 +184,8 @@ function blocksOf({ name, doc, signature, members }: Entry, owner = ''): string[
     ...(signature === '' ? [] : [`\`\`\`ts\n${signature}\n\`\`\``]),
     markdownOf(doc),
     ...(fields.length === 0 ? [] : [list.join('\n')]),
-    ...members.filter(({ params }) => params !== null).flatMap((method) => blocksOf(method, name)),
+    ...(links.length === 0 ? [] : ['These methods work as in Python:', links.join('\n')]),
+    ...methods.filter((method) => !shared.includes(method)).flatMap((method) => blocksOf(method, name)),
   ]
 }
 
@@ -197,7 +226,7 @@ export function nodeApiPage(): string {
   const intro =
     'Generated from the JSDoc in `lib/`. Use `rankzero` to log from a training process, and\n' +
     '`rankzero/read` to read runs and artifacts.\n' +
-    'Both have TypeScript declarations; see the [guide](../guide/node.md).\n' +
+    'Both have TypeScript declarations that describe every argument; see the [guide](../guide/node.md).\n' +
     'See also [Settings](settings.md) for flags and variables, and [Errors](errors.md) for error codes.'
   return `${['# Node API', intro, ...sections].join('\n\n')}\n`
 }

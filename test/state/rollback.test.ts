@@ -1,4 +1,4 @@
-/** Rollbacks within one launch. Expected rows follow the table under "Rewinds" in docs/reference/rows.md. */
+/** Rollbacks within one launch. Expected rows follow "Rewinds" in docs/contributing/merging.md. */
 import { describe, expect, test } from 'vitest'
 import { points, rows } from '../../lib/query/tables/export-rows.ts'
 import { Kind } from '../../lib/record/index.ts'

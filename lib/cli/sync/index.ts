@@ -27,7 +27,7 @@ interface Flags extends Shared {
 export const syncCommand = (exit: Exit): Command => command('sync')
   .summary('Deliver the pending data of an ended or interrupted run')
   .description('Deliver the data that an ended or interrupted run left on this node, and finish the run.')
-  .argument('[RUN...]', 'Run IDs, run directories, or latest (the default)')
+  .argument('[RUN...]', 'Run IDs, keys, names, directories, or latest (the default)')
   .option('--all', 'Sync every run in --dir, including pending data that has no run directory yet')
   .option('--from <DIR>', 'Deliver pending data from DIR, whose file system has no locks, to --dir')
   .option('--key <K>', 'Deliver the run under run key K, if its original key was refused')

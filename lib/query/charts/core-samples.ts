@@ -1,4 +1,4 @@
-/** Chooses the steps that `samples=N` returns. Pure. The rule is described in docs/reference/rows.md. */
+/** Chooses the steps that `samples=N` returns. Pure. The rule is in docs/contributing/merging.md. */
 import { isAccepted } from '../../state/membership/members.ts'
 import type { Metric } from '../../state/model.ts'
 import type { View } from '../../state/rows/reduce.ts'

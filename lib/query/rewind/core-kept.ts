@@ -1,4 +1,4 @@
-/** The rule for one checkpoint (docs/reference/rows.md#rewinds). When in doubt, it keeps. Pure. */
+/** The rule for one checkpoint (docs/contributing/merging.md#rewinds). When in doubt, it keeps. Pure. */
 import { greatest, least } from '../../base/extremes.ts'
 import type { Bodies } from '../../record/index.ts'
 import { groupBy } from '../../state/group-by.ts'

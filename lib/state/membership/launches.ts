@@ -1,5 +1,5 @@
 /**
- * Which launch each worker belongs to (docs/reference/rows.md). Pure.
+ * Which launch each worker belongs to (docs/contributing/merging.md). Pure.
  *
  * Launchers do not agree on a name for a launch: torchrun's restart count differs between nodes, and a pod
  * has none. So a launch is recognized by world size and time. A process takes its vacant rank in a launch

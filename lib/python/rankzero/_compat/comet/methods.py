@@ -2,7 +2,7 @@
 
 docs/reference/comet-ml.md is made of this table, and a test holds it against the vendor's class.
 """
-from typing import Dict, Tuple
+from typing import Dict, List, Tuple
 
 SDK = "3.58.8"
 
@@ -99,19 +99,11 @@ PAGE = """# comet_ml compatibility
 
 <!-- Generated from lib/python/rankzero/_compat/comet/methods.py. -->
 
-`rankzero.comet` is a drop-in replacement for `comet_ml`. This page lists every public method of
-`comet_ml.Experiment` %(sdk)s and how the drop-in differs.
+How the [drop-in](../guide/frameworks/comet.md) differs from `comet_ml.Experiment` %(sdk)s, for every public
+method.
 
-```python
-from rankzero.comet import Experiment        # instead of: from comet_ml import Experiment
-```
-
-    COMET_API_KEY=… rankzero run --backend comet --nproc 8 -- python train.py
-
-1. Create an `Experiment` on every rank. All ranks log to one run, which becomes one Comet experiment.
-2. Remove `if rank == 0:` guards, so that the metrics of every rank are recorded.
-3. Set `COMET_API_KEY` in the environment of `rankzero run`. The `api_key=` argument applies only without
-   `rankzero run`, when the first rank of each node starts the background processes.
+Set `COMET_API_KEY` in the environment of `rankzero run`. The `api_key=` argument applies only without
+`rankzero run`, when the first rank of each node starts the background processes.
 
 An unsupported call prints one warning on stderr and does nothing. It does not raise an exception.
 
@@ -136,7 +128,7 @@ effect.
 
 ## Methods
 
-Asset and image IDs returned by the `log_*` methods are generated locally and do not match Comet's IDs.
+Asset and image IDs returned by the `log_*` methods do not match Comet's IDs.
 
 | Method | Support | Notes |
 |---|---|---|
@@ -147,7 +139,10 @@ Total: %(counts)s.
 
 
 def page() -> str:
-    rows = "\n".join("| `%s` | %s | %s |" % (name, *METHODS[name]) for name in sorted(METHODS))
+    groups: Dict[Tuple[str, str], List[str]] = {}
+    for name in sorted(METHODS):
+        groups.setdefault(METHODS[name], []).append("`%s`" % name)
+    rows = "\n".join("| %s | %s | %s |" % (", ".join(names), *support) for support, names in groups.items())
     kinds = [kind for kind, _ in METHODS.values()]
     counts = ", ".join("%d %s" % (kinds.count(kind), kind) for kind in (SAME, DIFFERENT, MISSING))
     return PAGE % {"sdk": SDK, "rows": rows, "counts": counts}
