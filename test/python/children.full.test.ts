@@ -190,25 +190,6 @@ assert all(os.waitpid(pid, 0)[1] == 0 for pid in children)
       if (origin.shared) expect(logged).toEqual([[99, [99]]])
     }
   })
-
-  it('a run that is sent to a child logs there, and is itself in a copy', () => {
-    const { status, stderr, journals } = leave(`
-import copy, multiprocessing as mp, rankzero
-def work(run):
-    run.log({"x": 9}, step=9)
-    assert (run.rank, run is rankzero.init()) == (0, True)
-if __name__ == "__main__":
-    run = rankzero.init()
-    run.log({"x": 0}, step=0)
-    assert copy.deepcopy({"run": run})["run"] is run
-    child = mp.get_context("spawn").Process(target=work, args=(run,))
-    child.start(); child.join()
-    assert child.exitcode == 0
-    run.log({"x": 1}, step=1)
-`)
-    expect([status, stderr]).toEqual([0, ''])
-    expect(journals.map(({ logged }) => logged)).toEqual([PARENT, [[9, [9]]]])
-  })
 })
 
 describe('children with a rank of their own', () => {

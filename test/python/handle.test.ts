@@ -140,3 +140,22 @@ for step in range(1000): run.log({"id": run.id is None}, step=step)
 `, { RANKZERO_CLI: '/bin/true', RANKZERO_EXIT_TIMEOUT: '0' })
   expect([status, stdout]).toEqual([0, 'None None\n'])
 })
+
+it('a run that is sent to a child logs there, and is itself in a copy', () => {
+  const { status, stderr, journals } = leave(`
+import copy, multiprocessing as mp, rankzero
+def work(run):
+    run.log({"x": 9}, step=9)
+    assert (run.rank, run is rankzero.init()) == (0, True)
+if __name__ == "__main__":
+    run = rankzero.init()
+    run.log({"x": 0}, step=0)
+    assert copy.deepcopy({"run": run})["run"] is run
+    child = mp.get_context("spawn").Process(target=work, args=(run,))
+    child.start(); child.join()
+    assert child.exitcode == 0
+    run.log({"x": 1}, step=1)
+`)
+  expect([status, stderr]).toEqual([0, ''])
+  expect(journals.map(({ logged }) => logged)).toEqual([[[0, [0]], [1, [1]]], [[9, [9]]]])
+})

@@ -365,7 +365,7 @@ def _child_of(who: Who, owner: Owner, options: Mapping[str, Any], config: str) -
         place = select_run.program_of(me.env, me.facts, me.identity, owner, me.named, config)
         return _begin(me, place, options)
 
-    continues = any(options[name] is not None for name in ("resume", "fork_from", "fork_step"))
+    continues = any(options.get(name) is not None for name in ("resume", "fork_from", "fork_step"))
     if is_trial or (is_program and continues):
         return begin()  # It may raise, which log() must not. A trial has a rank of its own.
     child = ChildRun(owner.rank, owner.world_size, owner.local_rank, who.node, begin, _closer(options))
