@@ -254,7 +254,7 @@ describe('facts', () => {
         { experimentKey: 'k', command: ['a.py'], installedPackages: ['torch==2.1'] }],
     ])
     expect([...factLines(facts, 9)].slice(-2).map((line) => JSON.parse(line) as unknown)).toEqual([
-      { type: 'git_metadata', payload: { git_metadata: git } },
+      { type: 'git_metadata', payload: { git_metadata: { ...git, user: null, root: null } } },
       { type: 'installed_packages', payload: { installed_packages: ['torch==2.1'] } },
     ])
   })

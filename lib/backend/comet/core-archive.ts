@@ -48,6 +48,9 @@ export function extentOf(parameters: Readonly<Record<string, unknown>> | null, r
   return of === run && [row, text, system].every(Number.isSafeInteger) ? { run, row, text, system } : null
 }
 
+/** `comet upload` drops git metadata that lacks one of these keys. */
+const NO_GIT = { user: null, root: null, branch: null, parent: null, origin: null }
+
 /** Tags are no lines: they are in experiment.json. */
 export function* factLines(facts: Facts, now: number): Iterable<string> {
   for (const [fact, json] of facts) {
@@ -56,7 +59,7 @@ export function* factLines(facts: Facts, now: number): Iterable<string> {
     if (kind === 'other') yield line('log_other', { key: name, value })
     else if (kind === 'node') {
       yield line('system_info', { system_info: { key: `node ${name}`, value } })
-    } else if (kind === 'git') yield line('git_metadata', { git_metadata: value })
+    } else if (kind === 'git') yield line('git_metadata', { git_metadata: { ...NO_GIT, ...value as object } })
     else if (fact === 'system installedPackages') {
       yield line('installed_packages', { installed_packages: value })
     } else if (kind === 'param') {
