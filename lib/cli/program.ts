@@ -1,6 +1,7 @@
 import { CommanderError, type Command } from 'commander'
 import { RankzeroError } from '../base/errors.ts'
 import { VERSION } from '../base/package.ts'
+import { settingOf } from '../config/find.ts'
 import { isUrl, NOT_LOCAL } from '../config/values.ts'
 import { withoutSecrets } from '../record/secrets.ts'
 import { mustAnswer, placesOf } from './answers.ts'
@@ -28,7 +29,7 @@ function readPaths(command: Command): void {
     if (typeof value !== 'string') continue
     if (withHome(value) !== value) command.setOptionValue(option.attributeName(), withHome(value))
     // The setting has its own rules for URLs.
-    if (!isUrl(value) || option.long === '--dir') continue
+    if (!isUrl(value) || option.flags === settingOf('dir').flag) continue
     throw new RankzeroError('USAGE', `${option.long} is '${withoutSecrets(value)}': ${NOT_LOCAL}`,
       `pass a local path to ${option.long}`)
   }

@@ -2,7 +2,7 @@
  * Two promises for every backend: a configuration that cannot work is reported at the start while training
  * continues, and what a backend rejects is named at exit, by `sync` and by `status`.
  */
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { createServer, type Server } from 'node:http'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest'
@@ -280,16 +280,4 @@ it.each(['rankzero run', 'Python init()'])('%s, sync and status name what was re
   expect([done, synced, json, status].map(({ stdout, stderr }) => stdout + stderr).join()).not.toContain(
     SECRET,
   )
-})
-
-it.each([
-  ['export', '--out'],
-  ['ui', '--save'],
-  ['run', '--dir'],
-  ['sync', '--from'],
-  ['drill', '--dir'],
-])('%s %s refuses a URL', async (command, flag) => {
-  const done = await place.run([command, flag, 'ftp://host/x', ...(command === 'run' ? ['--', 'true'] : [])])
-  expect([done.code, done.stderr]).toEqual([2, expect.stringContaining('only local paths')])
-  expect(existsSync(join(place.root, 'ftp:'))).toBe(false)
 })

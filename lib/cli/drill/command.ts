@@ -24,7 +24,7 @@ export const drillCommand = (exit: Exit): Command => bare('drill')
   .option('--seconds <S>', 'How long the workers log, in seconds', String(DRILL_SECONDS))
   .option('--workers <N>', 'Number of workers', String(DRILL_WORKERS))
   .option('--seed <N>', 'Seed for fault injection; timing may still vary')
-  .option('--dir <D>', 'Create the temporary directory in D, to test that file system')
+  .option('--dir <DIR>', 'Create the temporary directory in DIR, to test that file system')
   .option('--keep', 'Keep the temporary directory; it is always kept after a failure')
   .option('--json', 'Print one JSON object')
   .addHelpText('after', `
