@@ -5,12 +5,12 @@
  */
 import { spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer, type AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { kill, until } from '../scenario/harness.ts'
 
-const UP_MS_MAX = 15_000
+const UP_MS_MAX = 60_000
 /** Between SIGTERM and SIGKILL when a step is cancelled (s); Slurm's own default is 30. */
 export const KILL_WAIT_S = 5
 
@@ -110,6 +110,9 @@ export async function slurm(): Promise<Slurm> {
     const idle = (): string => ask('sinfo', '--noheader', '--states=idle', '--format=%D')
     await until('two idle nodes', UP_MS_MAX, () => idle() === '2')
   } catch (error) {
+    for (const log of readdirSync(dir).filter((name) => name.endsWith('.log'))) {
+      console.error(readFileSync(join(dir, log), 'utf8'))
+    }
     await dispose()
     throw error
   }

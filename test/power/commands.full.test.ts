@@ -41,6 +41,7 @@ const FINE: Told[] = [
   ['status', 0, /ended, finished/], ['sync', 0, /ended, finished: 0 points delivered, 0 pending, 0 lost/],
 ]
 const LEDGER = 'runs/[^/]+/ledger\\.sqlite'
+const INCOMPLETE: Told = ['sync', 4, /not synced.*its ledger has \d+ of \d+ entries/s]
 const kept = (...changed: Told[]): Told[] =>
   FINE.map((one) => changed.find(([command]) => command === one[0]) ?? one)
 
@@ -58,7 +59,7 @@ const CASES: [what: string, damage: () => void, told: Told[]][] = [
       ['export', 1, new RegExp(`${LEDGER} is empty.*to do: .*sync`, 's')])],
   ['no ledger', () => rmSync(at('ledger.sqlite')),
     kept(['audit', 1, new RegExp(`no ledger at .*${LEDGER}`)],
-      ['export', 1, new RegExp(`no ledger at .*${LEDGER}`)])],
+      ['export', 1, new RegExp(`no ledger at .*${LEDGER}`)], INCOMPLETE)],
   ['the ledger of another run', () => cpSync(join(other, 'ledger.sqlite'), at('ledger.sqlite')),
     kept(['audit', 1, new RegExp(`${LEDGER} belongs to run .*to do: move each file`, 's')],
       ['export', 1, new RegExp(`${LEDGER} belongs to run .*to do: move each file`, 's')])],
@@ -67,7 +68,7 @@ const CASES: [what: string, damage: () => void, told: Told[]][] = [
       ['export', 0, new RegExp(`damaged: entry \\d+ failed its checksum.*${LEDGER}`, 's')])],
   ['a lost end', () => sql('DELETE FROM batches; DELETE FROM notes WHERE pos > 4'),
     kept(['audit', 1, /status\.json reported \d+ admitted points, but the ledger has 0/],
-      ['export', 0, /^/])],
+      ['export', 0, /^/], INCOMPLETE)],
   ['a damaged picture', () => writeFileSync(at('status.json'), '{"run":'),
     kept(['sync', 0, /ended, finished: \d+ points/])],
   ['no endpoint', () => truncateSync(at('endpoint.json'), 0), FINE],

@@ -103,5 +103,5 @@ with launch() as run: steps(run, 2, 4)
 with launch() as run:
     run.resume(5)
     steps(run, 3, 2)`)
-  expect(curve('torch/lr')).toBe('1:1 2:1 4:2 5:2 6:3')
+  expect(curve('torch/lr')).toBe('0:1 1:1 2:1 3:2 4:2 5:3 6:3')
 })

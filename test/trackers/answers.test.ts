@@ -80,7 +80,7 @@ const TRACKERS: Record<string, (place: Place) => Promise<Tracker>> = {
       url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
       envOf: (url) => ({ RANKZERO_WEBHOOK_URL: url }),
       calls: /POST/,
-      check: () => expect([...events].join()).toMatch(/started.*ended/),
+      check: () => expect([...events].join()).toMatch(/live.*ended/),
     }
   },
   async s3() {
