@@ -23,7 +23,7 @@ export interface ShownStatus extends RunStatus {
   processes: (ProcessStatus & { alive: boolean | null })[]
   /** Diagnosed problems and alerts. */
   findings: NonNullable<RunStatus['findings']>
-  /** What to do when the run cannot end by itself. */
+  /** What to do when the run cannot end automatically. */
   remedy?: string
   /** Set by `rankzero status` if the run has ended and its derived files lack points. */
   unindexed?: true

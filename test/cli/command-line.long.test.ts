@@ -29,7 +29,7 @@ describe('--help', () => {
   test.each(COMMANDS)('of %s has --dir and an example', (name) => {
     const { code, out, err } = rankzero(name, '--help')
     expect([code, err]).toEqual([0, ''])
-    expect(out).toMatch(/^ {2}--dir <D(IR)?>/m)
+    expect(out).toMatch(name === 'drill' ? /^ {2}--dir <DIR>/m : /^ {2}--dir <D>/m)
     expect(out).toMatch(new RegExp(`^Examples?:\n {2}rankzero ${name} `, 'm'))
     if (name !== 'run' && name !== 'demo') expect(out).toMatch(/^ {2}--json/m)
   })
