@@ -2,8 +2,7 @@
  * Brings the peers: those in Python into a virtual environment of `.cache`, those in Node, and what draws the
  * pictures, into node_modules of this folder. `npm install` of rankzero itself brings none of it. Without
  * anything to do it is over in a second. What the commands print is in `.cache/bench/install.log`.
- * `node bench/install.js checkpoints` or `long` brings only the peers of those trials; `wheel`
- * installs this checkout as it is now, by pip, for the peer `rankzero-pip`.
+ * `node bench/install.js checkpoints` or `long` brings only the peers of those trials.
  */
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -39,19 +38,12 @@ async function installNode() {
   writeFileSync(stamp, '')
 }
 
-const installWheel = () => step('this checkout, by pip', async () => {
-  const venv = dirname(dirname(PYTHONS.wheel))
-  await run('python3', ['-m', 'venv', '--clear', venv], INSTALL_MS)
-  await run(PYTHONS.wheel, ['-m', 'pip', 'install', benchPath('..')], INSTALL_MS)
-  writeFileSync(join(venv, 'complete-wheel'), '')
-})
-
 const only = process.argv.slice(2).join(' ')
-if (!['', 'checkpoints', 'long', 'wheel'].includes(only)) {
-  console.error(`bench: cannot install '${only}': give checkpoints, long, wheel, or nothing for all peers`)
+if (!['', 'checkpoints', 'long'].includes(only)) {
+  console.error(`bench: cannot install '${only}': give checkpoints, long, or nothing for all peers`)
   process.exit(2)
 }
-await whole(only === 'wheel' ? installWheel : async () => {
+await whole(async () => {
   for (const [trial, what] of [['checkpoints', 'wandb and dvc'], ['long', 'readers of long runs']]) {
     if (only !== '' && only !== trial) continue
     await installPython(what, PYTHONS[trial], benchPath(`requirements-${trial}.txt`))

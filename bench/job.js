@@ -9,7 +9,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import {
-  BENCH_PYTHON, CLI, GPU_PYTHON, LIB_PYTHON, PYTHONS, benchPath, endOf, remove, runJson,
+  BENCH_PYTHON, benchPath, endOf, GPU_PYTHON, LIB_PYTHON, PYTHONS, RANKZERO_CLI, remove, runJson,
 } from './kit.js'
 
 /** Nobody has the first address and there is no way to it; on the port of the second nobody ever answers. */
@@ -39,9 +39,8 @@ function makePlaces() {
 function environmentOf(peer, { home, files, shm }, network) {
   return {
     HOME: home, TMPDIR: home, PYTHONPATH: LIB_PYTHON, PYTHONDONTWRITEBYTECODE: '1',
-    RANKZERO_DIR: files, RANKZERO_LOCK_DIR: join(home, 'locks'), RANKZERO_SHM_DIR: shm, RANKZERO_CLI: CLI,
-    BENCH_NODE: process.execPath, MASTER_ADDR: '127.0.0.1', MASTER_PORT: '29500',
-    ...peer.needs === 'wheel' && { PYTHONPATH: '', RANKZERO_CLI: '' },
+    RANKZERO_DIR: files, RANKZERO_LOCK_DIR: join(home, 'locks'), RANKZERO_SHM_DIR: shm, RANKZERO_CLI,
+    MASTER_ADDR: '127.0.0.1', MASTER_PORT: '29500',
     ...network && { BENCH_URL: NETWORKS[network], ...peer.env?.(NETWORKS[network]) },
   }
 }

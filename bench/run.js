@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { runJob } from './job.js'
-import { benchPath, pageBeside, remove, runJson } from './kit.js'
+import { benchPath, NODE, pageBeside, RANKZERO_CLI, remove, runJson, WHEEL } from './kit.js'
 import { commit, describeMachine, load } from './machine.js'
 import { hasParts, peerNamed, versionsOf } from './peers.js'
 import { comparisonOf, textOf } from './report.js'
@@ -74,12 +74,12 @@ async function runScript({ script, args = [], perPeer }, peer) {
   const shm = `/dev/shm/${home.split('/').at(-1)}`
   mkdirSync(shm, { mode: 0o700, recursive: true })
   const env = {
-    TMPDIR: home,
+    TMPDIR: home, RANKZERO_CLI,
     RANKZERO_DIR: join(home, 'runs'), RANKZERO_LOCK_DIR: join(home, 'locks'), RANKZERO_SHM_DIR: shm,
   }
   const command = [benchPath(`trials/${script}`), ...args.map(String), ...perPeer ? [peer] : []]
   try {
-    return await runJson([process.execPath, ...command], env)
+    return await runJson([NODE, ...command], env)
   } finally {
     remove(home, shm)
   }
@@ -143,7 +143,7 @@ async function main() {
   const began = performance.now()
   const { peers, ...ran } = await runAll(trials, options)
   const result = {
-    format: 1, date: new Date().toISOString(), commit: commit(), options: {
+    format: 1, date: new Date().toISOString(), commit: commit(), wheel: Boolean(WHEEL), options: {
       rounds: options.rounds, ranks: options.ranks, rate: options.rate, command: withoutFiles(process.argv),
     },
     machine: { ...machine, loadAfter: load() }, seconds: Math.round((performance.now() - began) / 1000),

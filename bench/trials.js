@@ -58,7 +58,8 @@ const logTrials = METRICS.flatMap((metrics) => [
 ])
 
 const DIGITS = { script: 'digits.py', steps: 3600, world: REDUCING_RANKS }
-const QUIET = { RANKZERO_AUTO_LOG: 'no' }
+const ONE_RANK = { ...DIGITS, world: 1 }
+const QUIET = { ...ONE_RANK, env: { RANKZERO_AUTO_LOG: 'no' } }
 
 export const TRIALS = [
   ...logTrials,
@@ -81,7 +82,7 @@ export const TRIALS = [
   },
   {
     name: 'tensors', title: 'the burst of tree with PyTorch scalars on the CPU in place of floats',
-    peers: ['rankzero-pip', 'wandb'], reference: 'wandb', needs: 'venv',
+    peers: ['rankzero', 'wandb'], reference: 'wandb', needs: 'venv',
     jobs: {
       idle: { metrics: 10, steps: 20, rate: 20, tensors: true },
       // Long enough for the import of PyTorch, which varies by half a second, not to matter.
@@ -99,21 +100,21 @@ export const TRIALS = [
   },
   {
     name: 'floor', title: 'memory in the burst of tree, beside the least that 1, 2 and 3 Node processes take',
-    peers: ['rankzero-pip', ...named(({ floor }) => floor), 'wandb'], reference: 'wandb',
+    peers: ['rankzero', ...named(({ floor }) => floor), 'wandb'], reference: 'wandb',
     jobs: { full: { ...BURSTS, metrics: 10 } },
     fixed: ['rate'],
     measures: { 'memory, peak PSS': TREE['memory, peak PSS'] },
   },
   {
     name: 'node', title: 'agent and aggregator at 8 ranks × 50 metrics × 10 steps/s',
-    peers: ['rankzero', 'rankzero-pip', 'floor-3', 'floor-duties'], reference: 'floor-duties',
+    peers: ['rankzero', 'floor-3', 'floor-duties'], reference: 'floor-duties',
     // V8 first compiles what is hot: jobs run for hours, not for these seconds.
     jobs: { steady: { world: 8, metrics: 50, rate: 10, steps: 400, windowS: [20, 40] } },
     fixed: ['rate'],
     measures: DAEMONS,
     budgets: {
-      'agent and aggregator, CPU': { 'rankzero-pip': '≤ 3' }, 'agent, CPU': { 'rankzero-pip': '≤ 1.5' },
-      'agent, PSS': { 'rankzero-pip': '≤ 60' },
+      'agent and aggregator, CPU': { rankzero: '≤ 3' }, 'agent, CPU': { rankzero: '≤ 1.5' },
+      'agent, PSS': { rankzero: '≤ 60' },
     },
   },
   {
@@ -139,6 +140,7 @@ export const TRIALS = [
     peers: ['rankzero', 'rankzero-immutable', 'wandb-artifacts', 'dvc'], fixed: ['ranks', 'rate'],
     jobs: { saved: { driver: 'checkpoints.py', steps: 5, tensors: 20, tensorBytes: 5e6, changing: 2 } },
     measures: CHECKPOINTS,
+    budgets: { 'training thread, later': { rankzero: '≤ 0.6 × wandb-artifacts' } },
   },
   {
     name: 'size', title: 'what installing it brings with it', script: 'size.js', perPeer: true,
@@ -152,10 +154,13 @@ export const TRIALS = [
     jobs: { idle: { metrics: 10, steps: 20, rate: 20, network } },
     fixed: ['rate'], mayFail: true,
     measures: EXIT, reference: 'rankzero-comet',
+    budgets: { 'last log() to trainer gone': { 'rankzero-comet': '≤ 100' } },
   })),
   {
     name: 'digits', title: `${REDUCING_RANKS} ranks of DistributedDataParallel on digits, 2 metrics a step`,
-    peers: named(({ language, network, floor }) => language === 'python' && !network && !floor),
+    // A peer with `stepsMax` would end before the clock starts.
+    peers: named(({ name, language, stepsMax }) =>
+      EVERY.includes(name) && language === 'python' && !stepsMax),
     needs: 'venv',
     jobs: { loop: DIGITS },
     fixed: ['rate'],
@@ -164,7 +169,7 @@ export const TRIALS = [
   {
     name: 'auto', title: 'the loop of digits with what PyTorch tells by itself, and without it',
     peers: ['rankzero'], needs: 'venv',
-    jobs: { before: { ...DIGITS, env: QUIET }, on: DIGITS, after: { ...DIGITS, env: QUIET } },
+    jobs: { before: QUIET, on: ONE_RANK, after: QUIET },
     fixed: ['rate'],
     measures: AUTO,
   },

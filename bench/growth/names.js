@@ -1,13 +1,12 @@
 /** Growth with the number of metric names: runs with equal points under few and under many names. */
 import { readdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { BENCH_PYTHON, benchPath, CLI, readStatus } from '../kit.js'
+import { BENCH_PYTHON, benchPath, RANKZERO, readStatus } from '../kit.js'
 import { lower } from '../long/definitions.js'
 import { firstChart, pointsOf, readRows } from '../long/operations.js'
 import { checkClose, checkRows, lossAt, METRIC } from '../long/values.js'
 import { PYTHON, Workspace } from '../long/workspace.js'
 
-const RANKZERO = [process.execPath, CLI]
 const TRAINER = benchPath('growth/names.py')
 const FULL = { ranks: 8, names: [1000, 50_000], points: 20_000_000 }
 const REDUCED = { ranks: 2, names: [1000, 20_000], points: 5_000_000 }

@@ -1,7 +1,7 @@
 /** A run after many launches of all its ranks, against the same run after one launch. */
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
-import { CLI } from '../kit.js'
+import { RANKZERO } from '../kit.js'
 import { lower } from '../long/definitions.js'
 import { leastCosts } from '../long/guard.js'
 import { firstChart, readRows, resume, syncedRun } from '../long/operations.js'
@@ -12,7 +12,7 @@ const REDUCED = { ranks: 512, launches: 30 }
 const [METRICS, STEPS_PER_LAUNCH, REPEATS] = [50, 2, 3]
 const TARGET = 2
 
-const status = (space, run) => space.measure([process.execPath, CLI, 'status', run.dir])
+const status = (space, run) => space.measure([...RANKZERO, 'status', run.dir])
 /** A resume adds a launch, so it comes last. */
 const OPERATIONS = { status, rows: readRows, 'first chart': firstChart, resume }
 const BUDGETED = ['status', 'resume']

@@ -1,12 +1,11 @@
 /** How lists and filters grow with the number of runs and of metric names, beside Trackio's list of runs. */
 import { linkSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { BENCH_PYTHON, benchPath, CLI, readStatus } from '../kit.js'
+import { BENCH_PYTHON, benchPath, RANKZERO, readStatus } from '../kit.js'
 import { lower } from '../long/definitions.js'
 import { runIdAt } from '../long/generate.js'
 import { PYTHON, Workspace } from '../long/workspace.js'
 
-const RANKZERO = [process.execPath, CLI]
 const START = Date.UTC(2026, 0, 1)
 const [RUNS_GROWTH, NAMES_GROWTH, PAGE_MB] = [5, 2, 1]
 /** Other load only adds CPU time, so the least of the rounds counts. */

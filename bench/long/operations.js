@@ -1,7 +1,7 @@
 /** Operations on a long run. Each runs in new processes, checks its result and returns its cost. */
 import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { benchPath, CLI, importDist, readStatus } from '../kit.js'
+import { benchPath, importDist, RANKZERO, readStatus } from '../kit.js'
 import { GeneratedRun, runIdAt } from './generate.js'
 import { checkChart, checkClose, checkRows, METRIC } from './values.js'
 import { PYTHON, until } from './workspace.js'
@@ -11,7 +11,6 @@ const { openLedger } = await importDist('ledger/index.js')
 
 /** As the dashboard's page: buckets per chart, and the pause before it asks again for a partial answer. */
 const [BUCKETS, PARTIAL_MS] = [800, 250]
-const RANKZERO = [process.execPath, CLI]
 const PROVISIONAL = {
   state: 'ended',
   status: 'finished',

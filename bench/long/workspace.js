@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { benchPath, CLI, endOf, LIB_PYTHON, remove, runJson } from '../kit.js'
+import { benchPath, endOf, LIB_PYTHON, RANKZERO_CLI, remove, runJson } from '../kit.js'
 
 const LIMIT_S = 1800
 const POLL_MS = 5
@@ -29,7 +29,7 @@ export class Workspace {
     HOME: this.home,
     PYTHONPATH: LIB_PYTHON,
     PYTHONDONTWRITEBYTECODE: '',
-    RANKZERO_CLI: CLI,
+    RANKZERO_CLI,
     RANKZERO_LOCK_DIR: join(this.home, 'locks'),
     RANKZERO_SHM_DIR: join('/dev/shm', basename(this.home)),
   }

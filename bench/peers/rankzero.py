@@ -13,6 +13,6 @@ def begin(directory, rank, world):
 
 def count(directory):
     """Through the command that users have, not through what the run says of itself."""
-    command = [os.environ["BENCH_NODE"], os.environ["RANKZERO_CLI"], "export", "--points", "--dir", directory]
+    command = [*json.loads(os.environ["RANKZERO_CLI"]), "export", "--points", "--dir", directory]
     export = subprocess.run(command, check=True, stdout=subprocess.PIPE)
     return sum("metric" in json.loads(line) for line in export.stdout.splitlines())

@@ -4,17 +4,17 @@ import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { CLI, remove } from '../kit.js'
+import { CLI, objectsIn, remove } from '../kit.js'
 
 async function meansOf(command, isOn) {
   const dir = mkdtempSync(join(tmpdir(), 'diagnosis-'))
   try {
-    const words = [CLI, 'run', '--nproc', '2', '--console', 'raw', '--dir', dir, '--', ...command]
+    const words = [CLI, 'run', '--nproc', '2', '--dir', dir, '--', ...command]
     const variables = { RANKZERO_DIAGNOSIS: isOn ? 'on' : 'off', OMP_NUM_THREADS: '1', CUDASIM_DIR: dir }
     const { stdout } = await promisify(execFile)(process.execPath, words, {
       env: { ...process.env, ...variables },
     })
-    const ranks = stdout.match(/\{.*?\}/g).map((line) => JSON.parse(line))
+    const ranks = objectsIn(stdout)
     if (ranks.some(({ isProbed }) => isProbed !== isOn))
       throw new Error(`diagnosis is not ${variables.RANKZERO_DIAGNOSIS}`)
     const meanOf = (name) => ranks.reduce((sum, rank) => sum + rank[name], 0) / ranks.length

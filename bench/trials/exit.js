@@ -2,11 +2,11 @@
 // not, in turns, first with agent and aggregator at work, then with both stopped (as good as no network).
 //
 // Outer: `rankzero run` around itself. Inner: starts the trainers one after another as its rank 0.
-import { spawn } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { median } from '../figures.js'
-import { CLI, readStatus, report, workerPath } from '../kit.js'
+import { CLI, objectsIn, readStatus, report, workerPath } from '../kit.js'
 
 const PAIRS = 10
 const PATIENCE_MS = 10_000
@@ -55,9 +55,8 @@ async function daemons() {
 
 if (inner === undefined) {
   const self = [process.execPath, process.argv[1], language, 'inner']
-  const command = ['run', '--nproc', '1', '--console', 'raw', '--', ...self]
-  const child = spawn(process.execPath, [CLI, ...command], { stdio: ['ignore', 'inherit', 'inherit'] })
-  child.on('exit', (code) => { process.exitCode = code ?? 1 })
+  const command = ['run', '--nproc', '1', '--', ...self]
+  report(objectsIn(execFileSync(process.execPath, [CLI, ...command], { encoding: 'utf8' }))[0])
 } else {
   await exitOf([])
   const pids = await daemons()

@@ -5,7 +5,7 @@
 // The server is no Comet: it says yes to everything, at once. Which of them comes first changes by round.
 import { spawn } from 'node:child_process'
 import { createServer } from 'node:http'
-import { CLI, report, workerPath } from '../kit.js'
+import { CLI, objectsIn, report, workerPath } from '../kit.js'
 
 const NPROC = 2
 const WORK = ['--metrics', 10, '--steps', 500, '--work', 600_000].map(String)
@@ -58,7 +58,7 @@ async function runOnce(mode) {
   const port = server.port()
   if (mode === 'refusing') server.away()
   const backend = mode === 'no backend' ? [] : ['--backend', 'comet']
-  const flags = ['--nproc', NPROC, '--console', 'raw', ...backend, '--exit-timeout', EXIT_TIMEOUT_S]
+  const flags = ['--nproc', NPROC, ...backend, '--exit-timeout', EXIT_TIMEOUT_S]
   const worker = ['sh', '-c', TELL, 'sh', process.execPath, workerPath, ...WORK]
   const child = spawn(process.execPath, [CLI, 'run', ...flags, '--', ...worker].map(String), {
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -71,7 +71,7 @@ async function runOnce(mode) {
   const ended = Date.now()
   server.away()
   if (code !== 0) throw new Error(`${mode}: rankzero run ended with ${code}: ${stderr}`)
-  const told = stdout.trim().split('\n').map((line) => JSON.parse(line))
+  const told = objectsIn(stdout)
   const of = (name) => told.flatMap((line) => line[name] ?? [])
   const to = Math.max(...of('to'))
   return {

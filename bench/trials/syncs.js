@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { benchPath, CLI, report, workerPath } from '../kit.js'
+import { benchPath, CLI, objectsIn, report, workerPath } from '../kit.js'
 
 const [PHASE_S, MARGIN_S, RATE] = [15, 3, 5]
 const [library, trace] = ['network.so', 'trace'].map((name) => join(tmpdir(), name))
@@ -21,7 +21,7 @@ const strace = [
   '-E',
   `LD_PRELOAD=${library}`,
 ]
-const run = [process.execPath, CLI, 'run', '--nproc', '4', '--console', 'raw', '--']
+const run = [process.execPath, CLI, 'run', '--nproc', '4', '--']
 const flags = { metrics: 100, steps: RATE * PHASE_S, pause: 1000 / RATE, tail: 1000 * PHASE_S }
 const worker = [
   process.execPath,
@@ -33,7 +33,7 @@ const output = execFileSync('strace', [...strace, ...run, ...worker], {
   env: { ...process.env, RZ_NETWORK: process.env.RANKZERO_DIR },
 })
 
-const begunS = JSON.parse(output.split('\n')[0]).from / 1000
+const begunS = objectsIn(output)[0].from / 1000
 const times = [...readFileSync(trace, 'utf8').matchAll(/ ([\d.]+) f(?:data)?sync\(/g)].map(
   ([, at]) => at - begunS,
 )

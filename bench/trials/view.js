@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { chromium } from 'playwright-core'
 import { init } from '../../dist/index.js'
 import { median } from '../figures.js'
-import { BENCH_PYTHON, benchPath, CLI, LIB_PYTHON, remove, report } from '../kit.js'
+import { BENCH_PYTHON, benchPath, CLI, LIB_PYTHON, RANKZERO_CLI, remove, report } from '../kit.js'
 
 const ROUNDS = 3
 const SIZE = { width: 1440, height: 900 }
@@ -187,7 +187,7 @@ try {
     mkdirSync(dir)
     const size = [runs, metrics, steps].map(String)
     const [own, theirs] = [join(dir, 'rankzero'), join(dir, 'tensorboard')]
-    const env = { PYTHONPATH: LIB_PYTHON, RANKZERO_CLI: CLI, RANKZERO_DIR: own }
+    const env = { PYTHONPATH: LIB_PYTHON, RANKZERO_CLI, RANKZERO_DIR: own }
     const write = (peer, ...to) => [BENCH_PYTHON, benchPath('trials/view.py'), peer, ...to, ...size]
     await run(process.execPath, [CLI, 'run', '--', ...write('rankzero', own)], env)
     await run(...[write('tensorboard', theirs)].map(([command, ...args]) => [command, args])[0])
