@@ -22,7 +22,8 @@ if os.path.exists(path):
     model.load_state_dict(saved["model"])
     run.load_state_dict(saved["run"])
     first = saved["step"] + 1
-print(f"rank {rank}: resumed {run.resumed}, last step {run.last_step}", flush=True)
+# One write, so that the lines of two ranks cannot interleave.
+print(f"rank {rank}: resumed {run.resumed}, last step {run.last_step}\n", end="", flush=True)
 for step in range(first, STEPS):
     inputs = torch.randn(12, 4, dtype=torch.double, generator=torch.Generator().manual_seed(step))[
         rank::world

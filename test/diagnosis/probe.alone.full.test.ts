@@ -33,9 +33,14 @@ it.each(JOBS)('%s: weights, compiled graphs and errors are the same with diagnos
   expect(resultsOf(on, job)).toEqual(resultsOf(off, job))
 })
 
-it('starts one probe per rank, none for the launcher or a loader worker, and disables no check', () => {
+it('starts one probe per rank, and none for the launcher or a loader worker', () => {
   expect([on.probes.length, off.probes.length]).toEqual([2 * JOBS.length, 0])
-  expect(on.probes.flatMap(({ records }) => records).filter(({ type }) => type === 'disabled')).toEqual([])
+})
+
+it.each(JOBS)('%s: disables no check, except that of values for a compiled optimizer', (job) => {
+  const disabled = probesOf(job).map(({ records }) => records.filter(({ type }) => type === 'disabled'))
+  const expected = job === 'compiled' ? [{ check: 'values' }] : []
+  expect(disabled).toMatchObject([expected, expected])
 })
 
 it.each(TRAINING)('%s: counts the steps, and tells the slow rank from the one that waits', (job) => {
