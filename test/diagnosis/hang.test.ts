@@ -282,6 +282,18 @@ describe('on GPUs', () => {
     Object.assign(job.ranks[0]!.counters, { steps: 60, collectives: 120 })
     expect(job.run(25)).toMatchObject([{ ranks: [1], step: 35 }])
   })
+
+  it.each([
+    ["NCCL's spinning proxy thread is no progress", 0, [{ ranks: [1], aborted: true }]],
+    ['a working thread of the awaited rank is progress', 1, []],
+  ])('behind a collective that no recorder shows, %s', (_, busy, findings) => {
+    const job = onGpus(new Job(2, [0, 1], 'abort'), 'queued', 'idle')
+    for (const { stack } of job.ranks) delete stack.pending
+    Object.assign(job.ranks[0]!.counters, { steps: 36, collectives: 71 })
+    const spin = (): void => void (job.ranks[busy]!.helpers.cpuMs += 1000)
+    expect(job.run(25, spin)).toMatchObject(findings)
+    expect(job.run(400, spin)).toMatchObject(findings)
+  })
 })
 
 describe('no hang', () => {

@@ -32,7 +32,7 @@ function groupBy(ranks: readonly RankWatch[], keyOf: (rank: RankWatch) => string
  * A host that has filled its launch queue may hold the GIL, and a recorder may be off. Such a rank waits if
  * its GPU is behind collectives of a step that an idle rank has not reached.
  */
-function markRanksAhead(ranks: readonly RankWatch[]): void {
+export function markRanksAhead(ranks: readonly RankWatch[]): void {
   const idle = ranks.filter(({ device, collective }) => device?.state === 'idle' && collective === undefined)
   const isPast = (rank: RankWatch, name: string): boolean =>
     idle.length > 0 && (rank.process.counters[name] ?? 0) > (idle[0]!.process.counters[name] ?? 0)
@@ -42,9 +42,8 @@ function markRanksAhead(ranks: readonly RankWatch[]): void {
   }
 }
 
-/** Null if no rank waits. */
+/** Null if no rank waits. Call `markRanksAhead` first. */
 export function blame(ranks: readonly RankWatch[]): Blame | null {
-  markRanksAhead(ranks)
   const waiting = ranks.filter(({ collective }) => collective !== undefined)
   if (waiting.length === 0) return null
   const isAnyAwaited = waiting.some(({ pending }) => pending?.members === undefined)

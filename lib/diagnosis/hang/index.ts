@@ -9,7 +9,7 @@ import { ranksText } from '../../record/rank-text.ts'
 import { groupStacks, STOPPED, type RankStack } from '../../record/stacks.ts'
 import { scriptStep } from '../steps.ts'
 import type { Detector, DetectorInput, FindingDraft, Launch, Verdict } from '../types.ts'
-import { blame, describe, describeIdle, type Blame } from './blame.ts'
+import { blame, describe, describeIdle, markRanksAhead, type Blame } from './blame.ts'
 import * as limits from './limits.ts'
 import { RankWatch } from './rank-watch.ts'
 
@@ -108,6 +108,8 @@ class LaunchWatch {
     const pause = now - this.#since
     const interval = Math.min(limits.SAMPLE_MS_MAX, Math.max(limits.SAMPLE_MS, limits.SAMPLE_SHARE * pause))
     const hasStacks = requestStacks(ranks, now, interval, actions)
+    // From the first stack on: otherwise, the spinning proxy thread of such a rank would end the pause.
+    markRanksAhead(ranks)
     if (pause < limits.HANG_MS || !hasStacks || hasCrashed(launch, this.#since, input)) return
     const found = blameOf(launch, ranks)
     if (found === null) return

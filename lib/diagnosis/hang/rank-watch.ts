@@ -42,7 +42,7 @@ export class RankWatch {
   pending: PendingCollective | null | undefined
   /** The same holds for this. */
   device: DeviceState | undefined
-  /** Its GPU is stalled behind a collective that no recorder shows. Set by `blame`. */
+  /** Its GPU is stalled behind a collective that no recorder shows. Set by `markRanksAhead`. */
   isAhead = false
   #work = 0
   #state = ''
