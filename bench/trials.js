@@ -160,7 +160,7 @@ export const TRIALS = [
     name: 'digits', title: `${REDUCING_RANKS} ranks of DistributedDataParallel on digits, 2 metrics a step`,
     // A peer with `stepsMax` would end before the clock starts.
     peers: named(({ name, language, stepsMax }) =>
-      EVERY.includes(name) && language === 'python' && !stepsMax),
+      [...EVERY, 'allreduce'].includes(name) && language === 'python' && !stepsMax),
     needs: 'venv',
     jobs: { loop: DIGITS },
     fixed: ['rate'],

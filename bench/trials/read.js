@@ -6,7 +6,7 @@ import { existsSync, mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { median } from '../figures.js'
-import { BENCH_PYTHON, benchPath, CLI, LIB_PYTHON, RANKZERO_CLI, remove, report, runWorkers } from '../kit.js'
+import { BENCH_PYTHON, benchPath, CLI, LIB_PYTHON, remove, report, runWorkers } from '../kit.js'
 
 const [NPROC, METRICS, STEPS, ROUNDS] = [4, 100, 2500, 5]
 /** Of a run ten times as long, to measure what a row costs beyond the start of two programs. */
@@ -21,7 +21,7 @@ const [csv, parquet] = ['csv', 'parquet'].map((format) => join(files, `rows.${fo
 
 function timed(command, ...args) {
   const begun = performance.now()
-  const env = { ...process.env, PYTHONPATH: LIB_PYTHON, RANKZERO_CLI }
+  const env = { ...process.env, PYTHONPATH: LIB_PYTHON }
   const { status, stderr } = spawnSync(command, args, { env, stdio: ['ignore', 'ignore', 'pipe'] })
   if (status !== 0) throw new Error(`${args.join(' ')} ended with ${status}: ${String(stderr)}`)
   return performance.now() - begun
