@@ -96,7 +96,7 @@ def save(plan: dict[str, Any], step: int) -> None:
     """Writes every file again, as a trainer does, so that no peer knows an unchanged one by its time."""
     shutil.rmtree(CHECKPOINT, ignore_errors=True)
     os.mkdir(CHECKPOINT)
-    for tensor in range(plan["tensors"]):
+    for tensor in range(plan["files"]):
         seed = f"{tensor} {step if tensor < plan['changing'] else 0}"
         with open(os.path.join(CHECKPOINT, f"tensor-{tensor}.bin"), "wb") as file:
             file.write(tensor_bytes(seed, plan["tensorBytes"]))
@@ -123,7 +123,7 @@ def main(plan: dict[str, Any]) -> None:
         for name, at in ("call", returned), ("safe", safe), ("flushed", time.perf_counter()):
             times[name].append((at - begun) * 1000)
         # DVCLive only warns when it cannot store a file, which would look like a fast call.
-        distinct = (plan["tensors"] + step * plan["changing"]) * plan["tensorBytes"]
+        distinct = (plan["files"] + step * plan["changing"]) * plan["tensorBytes"]
         if stored < distinct:
             sys.exit(f"bench: {plan['peer']} has stored {stored} of {distinct} bytes at checkpoint {step}")
     end()

@@ -138,7 +138,7 @@ export const TRIALS = [
   {
     name: 'checkpoints', title: '5 checkpoints of 100 MB in 20 files, 90 % unchanged from one to the next',
     peers: ['rankzero', 'rankzero-immutable', 'wandb-artifacts', 'dvc'], fixed: ['ranks', 'rate'],
-    jobs: { saved: { driver: 'checkpoints.py', steps: 5, tensors: 20, tensorBytes: 5e6, changing: 2 } },
+    jobs: { saved: { driver: 'checkpoints.py', steps: 5, files: 20, tensorBytes: 5e6, changing: 2 } },
     measures: CHECKPOINTS,
     budgets: { 'training thread, later': { rankzero: '≤ 0.6 × wandb-artifacts' } },
   },
@@ -158,9 +158,9 @@ export const TRIALS = [
   })),
   {
     name: 'digits', title: `${REDUCING_RANKS} ranks of DistributedDataParallel on digits, 2 metrics a step`,
-    // A peer with `stepsMax` would end before the clock starts.
+    // A peer with `stepsMax` would end before the clock starts. `allreduce` needs its own process group.
     peers: named(({ name, language, stepsMax }) =>
-      [...EVERY, 'allreduce'].includes(name) && language === 'python' && !stepsMax),
+      EVERY.includes(name) && language === 'python' && !stepsMax),
     needs: 'venv',
     jobs: { loop: DIGITS },
     fixed: ['rate'],

@@ -47,6 +47,14 @@ test('ingest and merge, which call into the aggregator without a type check, sti
   expect(rows.filter(({ samples }) => samples[0]! > 0).map(({ trial }) => trial)).toEqual(['ingest', 'merge'])
 })
 
+test('the checkpoints trial runs its own driver, and stores only the distinct 140 MB', () => {
+  const flags = ['--peers', 'rankzero', '--rounds', '1', '--json', '--out', join(dir, 'checkpoints.json')]
+  const ran = bench('checkpoints', ...flags)
+  const { rows, failures } = JSON.parse(ran.stdout) as { rows: Row[]; failures: string[] }
+  expect(failures).toEqual([])
+  expect(rows.find(({ measure }) => measure === 'stored')?.samples).toEqual([expect.closeTo(140, -1)])
+})
+
 test('what it does not know it refuses, before anything runs', () => {
   for (const [args, words] of [
     [['nothing'], 'no trial is named nothing'], [['loss', '--peers', 'nobody'], 'no peer is named nobody'],
