@@ -9,9 +9,11 @@ import {
 } from './test/setup/tiers.js'
 
 const tier = currentTier()
-/** Set by .ci/run, which has just run `npm test`. */
+/** Set by .ci/run, which has just run `npm run lint` and `npm test`. */
 const isAfterQuick = process.env['RANKZERO_TESTS_AFTER_QUICK'] === '1'
-const files = filesOf(tier).filter((file) => !isAfterQuick || tierOf(file) !== 'quick' || differsByTier(file))
+const hasRun = (file: string): boolean =>
+  file === 'test/tidy.long.test.ts' || (tierOf(file) === 'quick' && !differsByTier(file))
+const files = filesOf(tier).filter((file) => !isAfterQuick || !hasRun(file))
 
 /** A slow file that started last would leave the other workers idle. */
 class SlowFirst extends BaseSequencer {

@@ -72,6 +72,7 @@ it.each([
   ['continues its run', 'scenario/resume-or-create'],
   ['in new [Kubernetes]', 'launchers/kubernetes'],
   ['[Roles]', 'scenario/roles'],
+  ['hang, straggler', 'diagnosis/torch.lab'],
   ['hang, straggler', 'diagnosis/conv.alone'],
   ['crash or NaN', 'diagnosis/structures.long'],
   ['--on-hang abort', 'packages/wheel'],

@@ -71,7 +71,7 @@ it('reports a missing server URL; sync delivers once it is set, though calls han
   expectWhole(server, place, 'untold')
 })
 
-it('a server that lets nobody in keeps neither the end of a run waiting nor sync', async () => {
+it('a server that lets nobody in keeps neither the end of a run waiting nor sync', FULL, async () => {
   const closed = createServer((asked, answer) => {
     asked.resume().on('end', () => answer.writeHead(401).end('who are you?'))
   }).listen(0, '127.0.0.1')

@@ -9,20 +9,22 @@ import { condaProgram } from '../trackers/s3-server.ts'
 import { useServer } from './kit.ts'
 
 const siteOf = useServer()
+const RUNS = sized({ long: 20, full: 100 })
 const GUIDE = readFileSync(join(import.meta.dirname, '../../docs/guide/buckets.md'), 'utf8')
 
 const exampleOf = (engine: string, place: string): string =>
   (GUIDE.split(`### ${engine}\n`)[1]?.split(/```\w*\n/)[1] ?? '').replaceAll(/s3a?:\/\/bucket\/runs/g, place)
 
-it('gives the best validation loss per learning rate over 100 runs', async (context) => {
+it(`gives the best validation loss per learning rate over ${RUNS} runs`, async (context) => {
   const site = siteOf(context)
   const a = await site.machine({ AWS_ENDPOINT_URL_S3: site.server.url })
-  await a.ok('run', '--exit-timeout', '120', '--', process.execPath, join(import.meta.dirname, 'sweep.js'))
+  const sweep = [process.execPath, join(import.meta.dirname, 'sweep.js'), `${RUNS}`]
+  await a.ok('run', '--exit-timeout', '120', '--', ...sweep)
   const laptop = await site.machine({ AWS_ENDPOINT_URL_S3: site.server.url })
   const code = `import { runs } from '${join(import.meta.dirname, '../../dist/read.js')}'
     for (const run of runs()) console.log(JSON.stringify([run.params.lr, [...run.rows('val/loss')]]))`
   const all = await laptop.objects<[number, Row[]]>(process.execPath, '--input-type=module', '-e', code)
-  expect([all.length, all.at(-1)?.[1]]).toMatchObject([100, await laptop.exported('--metric', 'val/loss')])
+  expect([all.length, all.at(-1)?.[1]]).toMatchObject([RUNS, await laptop.exported('--metric', 'val/loss')])
   const best = new Map<number, number>()
   for (const [lr, rows] of all) {
     for (const { value } of rows) best.set(lr, Math.min(Number(value), best.get(lr) ?? Infinity))

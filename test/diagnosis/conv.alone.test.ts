@@ -38,7 +38,7 @@ it('finds the rank whose loader workers become slow', async () => {
   expect(Math.abs(findings![0]!.step! - BAD_STEP)).toBeLessThanOrEqual(20)
 })
 
-it('finds the rank that hangs while its loader workers are idle', async () => {
+it('finds the rank that hangs while its loader workers are idle', FULL, async () => {
   const { code, stderr } = await start('hang', 0, '--on-hang', 'abort').ended
   expect(code, stderr).not.toBe(0)
   const { findings } = place.status()

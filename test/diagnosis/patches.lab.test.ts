@@ -5,6 +5,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest'
 import { SITE, WheelPlace } from '../packages/wheel.ts'
 import { CLIENT, script, VENV_PYTHON } from '../python/kit.ts'
 import type { Place } from '../scenario/harness.ts'
+import { FULL } from '../setup/tier.ts'
 
 let place: Place
 beforeEach(() => void (place = new WheelPlace({ RANKZERO_PROVENANCE: 'no', OMP_NUM_THREADS: '1' })))
@@ -71,7 +72,7 @@ for step in range(int(sys.argv[1]), int(sys.argv[2])):
 raise ValueError("bad sample")
 `
 
-it('counts super().step() once, and gives every step a rate, also after a resume', async () => {
+it('counts super().step() once, and gives every step a rate, also after a resume', FULL, async () => {
   const train = (...steps: string[]): Promise<unknown> =>
     place.run(['run', '--key', 'k', '--resume', 'allow', '--', VENV_PYTHON, script(place, NESTED), ...steps])
   await train('0', '5')

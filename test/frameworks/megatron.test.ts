@@ -1,8 +1,6 @@
-/** How Megatron-LM logs, by the timers of megatron-core on four ranks: its trainer needs GPUs. */
+/** How Megatron-LM logs, by the timers of megatron-core on several ranks: its trainer needs GPUs. */
 import { expect, it } from 'vitest'
-import { ofEachAge, upTo } from './kit.ts'
-
-const RANKS = 4
+import { ofEachAge, RANKS, upTo } from './kit.ts'
 
 ofEachAge('megatron', (scripts) => {
   it('the writer of the last rank is taken over', async () => {

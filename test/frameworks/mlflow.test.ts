@@ -1,18 +1,20 @@
 /** MLflow by its variable alone: scripts, autolog(), and frameworks that report to it. */
 import { expect, it } from 'vitest'
 import { logToBothStores } from './mlflow-kit.ts'
-import { ofEachAge, ofNewest, onEach, upTo } from './kit.ts'
+import { ofEachAge, ofNewest, onEach, RANKS, upTo } from './kit.ts'
 import { FULL } from '../setup/tier.ts'
 
 const env = { MLFLOW_TRACKING_URI: 'rankzero://' }
 
 ofEachAge('mlflow', (scripts) => {
-  it('a script on four ranks, read back by its own client', async () => {
+  it('a script on several ranks, read back by its own client', async () => {
     const place = scripts()
-    await place.supervised(['--nproc', '4'], [place.python, 'mlflow_digits.py'], env)
-    expect(place.stepsOf('train/loss')).toEqual(onEach(4, upTo(60)))
-    expect(place.rows('latest', '--metric', 'rank').map(({ mean }) => mean)).toEqual(upTo(60).map(() => 1.5))
-    expect(place.status()).toMatchObject({ status: 'finished', project: 'digits', name: 'loop', ranks: 4 })
+    await place.supervised(['--nproc', `${RANKS}`], [place.python, 'mlflow_digits.py'], env)
+    expect(place.stepsOf('train/loss')).toEqual(onEach(RANKS, upTo(60)))
+    expect(place.rows('latest', '--metric', 'rank').map(({ mean }) => mean))
+      .toEqual(upTo(60).map(() => (RANKS - 1) / 2))
+    expect(place.status())
+      .toMatchObject({ status: 'finished', project: 'digits', name: 'loop', ranks: RANKS })
     expect(place.assets()).toEqual(['notes/about.txt'])
   })
 

@@ -40,7 +40,7 @@ function expectHistory(place: Scripts, epochSteps: number[]): void {
 }
 
 ofNewest('transformers', (scripts) => {
-  it('a DDP script with torch.distributed.checkpoint, which logs without steps', async () => {
+  it('a DDP script with torch.distributed.checkpoint, which logs without steps', FULL, async () => {
     await train(scripts(), 'ddp')
     expectHistory(scripts(), [0, 1, 2, 3])
   })

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { ofEachAge, onEach, upTo } from './kit.ts'
+import { ofEachAge, onEach, RANKS, upTo } from './kit.ts'
 import {
   eventFilesIn, expectSameAsTensorBoard, QUIET, warningsOf,
 } from '../python/tensorboard-differential.ts'
@@ -51,14 +51,14 @@ ofEachAge('tensorboard', (scripts) => {
   itSampled([
     ['tensorboard', 'torch.utils.tensorboard'], ['tensorboard+', 'torch.utils.tensorboard'],
     ['tensorboard+', 'tensorboardX'],
-  ])('--take %s, four ranks with %s', async (take, module) => {
+  ])('--take %s, several ranks with %s', async (take, module) => {
     const place = scripts()
     const path = join(place.folder, 'tensorboard_digits.py')
     writeFileSync(path, readFileSync(path, 'utf8').replace('torch.utils.tensorboard', module))
-    await place.supervised(['--take', take], place.torchrun(4, 'tensorboard_digits.py'))
+    await place.supervised(['--take', take], place.torchrun(RANKS, 'tensorboard_digits.py'))
     expect(place.metrics()).toEqual(['by/rank', 'by/step', 'train/loss'])
-    for (const metric of place.metrics()) expect(place.stepsOf(metric)).toEqual(onEach(4, upTo(60)))
-    expect(place.status()).toMatchObject({ status: 'finished', ranks: 4, failed: [] })
+    for (const metric of place.metrics()) expect(place.stepsOf(metric)).toEqual(onEach(RANKS, upTo(60)))
+    expect(place.status()).toMatchObject({ status: 'finished', ranks: RANKS, failed: [] })
     expect(eventFilesIn(place.folder).length > 0).toBe(take.endsWith('+'))
   })
 

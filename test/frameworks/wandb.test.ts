@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { versionsIn } from '../python/wandb-artifacts-kit.ts'
-import { ofEachAge, onEach, upTo, type Scripts } from './kit.ts'
+import { ofEachAge, onEach, RANKS, upTo, type Scripts } from './kit.ts'
 import { FULL } from '../setup/tier.ts'
 
 const CALLBACKS = join(import.meta.dirname, 'wandb_callbacks.py')
@@ -45,13 +45,14 @@ ofEachAge('wandb', (scripts) => {
 })
 
 ofEachAge('wandb', (scripts) => {
-  it('--take wandb, on four ranks', async () => {
+  it('--take wandb, on several ranks', async () => {
     const place = scripts()
-    await place.supervised(['--take', 'wandb', '--nproc', '4'], [place.python, 'wandb_digits.py'])
+    await place.supervised(['--take', 'wandb', '--nproc', `${RANKS}`], [place.python, 'wandb_digits.py'])
     for (const metric of ['train/loss', 'rank', 'done']) {
-      expect(place.stepsOf(metric)).toEqual(onEach(4, upTo(60)))
+      expect(place.stepsOf(metric)).toEqual(onEach(RANKS, upTo(60)))
     }
-    expect(place.status()).toMatchObject({ status: 'finished', project: 'digits', tags: ['first'], ranks: 4 })
+    expect(place.status())
+      .toMatchObject({ status: 'finished', project: 'digits', tags: ['first'], ranks: RANKS })
   })
 
   it('its import line', FULL, async () => {

@@ -112,7 +112,7 @@ describe('other settings', { concurrent: true }, () => {
     expect(job.findings).toMatchObject([{ kind: 'straggler', ranks: [0] }])
   })
 
-  it('finds the straggler of the example, which uses CUDA and NCCL', async (test) => {
+  it('finds the straggler of the example, which uses CUDA and NCCL', FULL, async (test) => {
     const script = ['../../examples/pytorch-ddp/faults.py', '--fault', 'straggler', '--steps', '100000']
     const job = await GpuJob.start(test, script, { backend: DEFAULT_BACKEND, ranks: 2, torchrun: true })
     expect(await job.finding('straggler')).toMatchObject({ ranks: [1], phase: 'data' })

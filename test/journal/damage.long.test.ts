@@ -6,6 +6,7 @@ import { openReader, type Hole } from '../../lib/journal/index.ts'
 import { HEADER, OWNER } from '../../lib/journal/format.ts'
 import { native } from '../../lib/base/native.ts'
 import { Kind } from '../../lib/record/index.ts'
+import { rounds } from '../setup/tier.ts'
 import { Collector, journalIn, log, readAll, readOverHoles, scratch, type Taken } from './helpers.ts'
 
 interface Copy {
@@ -97,7 +98,7 @@ describe.each(forms)('in $form', ({ ringBytes }) => {
         for (const hole of holes) expect(hole.to).toBe(hole.from)
         if (name !== journal) expect(holes.length).toBe(1)
       }),
-      { numRuns: 300 },
+      { numRuns: rounds(300) },
     )
   })
 
@@ -141,7 +142,7 @@ describe.each(forms)('in $form', ({ ringBytes }) => {
         }
         check(copy)
       }),
-      { numRuns: 150 },
+      { numRuns: rounds(150) },
     )
   })
 

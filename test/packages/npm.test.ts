@@ -1,9 +1,10 @@
 /** The npm package in a user's project: its formats, its types, bundlers, and its guide. */
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, expect, it } from 'vitest'
 import { blocksOf, commandsOf, expectShown, FILE_NAME } from '../pages.ts'
 import { until, type Ended } from '../scenario/harness.ts'
+import { describeSampled, itSampled } from '../setup/tier.ts'
 import { NpmPlace, PROJECT, toolOf } from './npm.ts'
 
 let place: NpmPlace
@@ -32,7 +33,7 @@ it('has the right types under every module resolution', async () => {
   expect(stdout).toContain('No problems found')
 })
 
-it.each([
+itSampled([
   ['commonjs', 'node10', 'types.ts'],
   ['node16', 'node16', 'types.cts'],
   ['nodenext', 'nodenext', 'types.mts'],
@@ -68,7 +69,7 @@ it('has one open run for require() and import', async () => {
   expect(done).toMatchObject({ code: 0, stdout: '[ 1, 2 ] rankzero\n', stderr: '' })
 })
 
-describe.each(['cjs', 'esm'])('a bundle in the format %s', (format) => {
+describeSampled(['cjs', 'esm'])('a bundle in the format %s', (format) => {
   const bundle = format === 'cjs' ? 'dist/train.cjs' : 'dist/train.mjs'
   const TRAINER = `import { init } from 'rankzero'\ninit().log({ loss: 1 })`
 

@@ -5,6 +5,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { Kind, type Bodies } from '../../lib/record/index.ts'
 import { Place } from '../scenario/harness.ts'
+import { FULL, itSampled } from '../setup/tier.ts'
 import { CLIENT, envOf, leave, script, VENV_PYTHON, type Outcome } from './kit.ts'
 
 const PATHS = { PYTHONPATH: `${CLIENT}:${import.meta.dirname}` }
@@ -117,7 +118,7 @@ slow.hangs = True
     expect(left!.end).toMatchObject({ exit: 0, logged: 2 })
   })
 
-  it.each([
+  itSampled([
     ['in a ring', {}], ['in files', { RANKZERO_SHM_DIR: '/proc/nowhere' }],
   ])('killed on its way, it counts as lost: %s', (_, env) => {
     const { signal, journals: [left] } = leave(`${START}
@@ -160,7 +161,7 @@ run.log({"loss": 3}, step=2)
     expect(logged).toContainEqual([[0, [1]], [0, [1]], [2, [3]]])
   })
 
-  it('inside a replicated DTensor, as the gradient norm of FSDP2 is: logged without a stop', () => {
+  it('inside a replicated DTensor, as the gradient norm of FSDP2 is: logged without a stop', FULL, () => {
     const { stdout, stderr, journals: [left] } = leave(`
 import time, rankzero, slow_device as slow, torch
 from torch.distributed.tensor import Replicate
@@ -215,7 +216,7 @@ slow.run()
     expect(points.filter(([name]) => name === 'torch/step_ms')).toHaveLength(3)
   })
 
-  it.each([
+  itSampled([
     ['another call of the step', 'optimizer.step(); run.log({"n": 3}, step=3)'],
     ['a rollback', 'run.load_state_dict(state)'],
   ])('an automatic metric that has arrived does not make %s wait for the loss', (_, call) => {

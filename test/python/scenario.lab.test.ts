@@ -4,6 +4,7 @@ import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import { kill, Place, sleep, until } from '../scenario/harness.ts'
+import { FULL } from '../setup/tier.ts'
 import { envOf, leave, PYTHON, script, VENV_PYTHON } from './kit.ts'
 
 let place: Place
@@ -96,7 +97,7 @@ time.sleep(60)
     expectExact(2, 100)
   })
 
-  it('agent and aggregator killed in mid-run: nothing missing, nothing twice', async () => {
+  it('agent and aggregator killed in mid-run: nothing missing, nothing twice', FULL, async () => {
     place = new Place()
     const path = script(place, STEPS)
     const env = { ...envOf(place), T_STEPS: '800', T_PAUSE: '0.02' }

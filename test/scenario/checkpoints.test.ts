@@ -2,7 +2,7 @@
 import { join, resolve } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { envOf, PYTHON, script, VENV_PYTHON } from '../python/kit.ts'
-import { describeSampled } from '../setup/tier.ts'
+import { describeSampled, FULL } from '../setup/tier.ts'
 import { Place, until, type Ended } from './harness.ts'
 
 const LIB = resolve(import.meta.dirname, '../../dist/index.js')
@@ -156,7 +156,7 @@ def train(steps):
     place.run(['run', '--key', 'k', ...flags, '--', VENV_PYTHON, script(place, TRAINER + code)], envOf(place))
   const stepsOf = (metric: string): number[] => place.rows('k', '--metric', metric).map(({ step }) => step)
 
-  it('a rollback by epoch does not restart torch/* at the number of the epoch', async () => {
+  it('a rollback by epoch does not restart torch/* at the number of the epoch', FULL, async () => {
     const { code, stderr } = await run(`for epoch in range(3):
     train(10)
     run.log({"val": 1}, step=epoch)

@@ -2,9 +2,10 @@
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { envOf, VENV_PYTHON } from '../python/kit.ts'
+import { sized } from '../setup/tier.ts'
 import { Place, until } from './harness.ts'
 
-it.for(['save', 'async_save'])(
+it.for(sized({ long: ['async_save'], full: ['async_save', 'save'] }))(
   'with dcp.%s, two kills leave the rows of an uninterrupted run',
   { timeout: 300_000 },
   async (how, test) => {

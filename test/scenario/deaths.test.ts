@@ -131,7 +131,7 @@ describe('our own processes killed with SIGKILL while 4 workers log', () => {
 })
 
 describe('the supervisor killed with SIGKILL', () => {
-  it.each([
+  itSampled([
     ['that log', 0],
     ['that are still to start', 4],
   ])('leaves workers %s to go on, and the session ends truthfully', async (_, late) => {

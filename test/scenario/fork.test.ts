@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import type { Row } from '../../lib/state/types.ts'
 import { envOf, PYTHON, script as pythonScript } from '../python/kit.ts'
-import { itSampled } from '../setup/tier.ts'
+import { FULL, itSampled } from '../setup/tier.ts'
 import { Place } from './harness.ts'
 
 let place: Place
@@ -73,7 +73,7 @@ it('a fork shows the steps before the fork step, once, and outlives its unchange
   expect((await place.run(['status', 'branch'])).stdout).toContain(`${parent} at step 4`)
 })
 
-it('init() forks without rankzero run', async () => {
+it('init() forks without rankzero run', FULL, async () => {
   await succeeds(['run', '--name', 'base', '--', ...script(TRAIN)])
   const fork = script('run.log({ loss: -1 })', { forkFrom: 'base', forkStep: 2 })
   await succeeds(fork)

@@ -129,7 +129,7 @@ it('was copied and renamed: whichever is synced first gets the rest, the other f
   for (const dir of [copy, now]) expectWhole(dir, was)
 })
 
-it('was copied beside itself: --all makes both whole', async () => {
+it('was copied beside itself: --all makes both whole', FULL, async () => {
   const was = await killed()
   const copy = join(place.dir, 'a-backup')
   cpSync(was.dir, copy, { recursive: true })

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
-import { from } from '../setup/tier.ts'
+import { from, itSampled } from '../setup/tier.ts'
 import { kill, sleep, until } from './harness.ts'
 import { TwoHosts, type Job } from './two-hosts.ts'
 
@@ -103,7 +103,7 @@ describe('rank 0 on another host than MASTER_ADDR', () => {
 })
 
 describe('a third host', () => {
-  it.each(['no secret', 'another secret'])('with %s gets nothing in', async (which) => {
+  itSampled(['another secret', 'no secret'])('with %s gets nothing in', async (which) => {
     two = await TwoHosts.make({ ...NOTHING, endless: true }, 3)
     two.start(0, 0)
     two.start(1, 2)

@@ -2,7 +2,7 @@
 import { join, resolve } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { envOf, PYTHON, script } from '../python/kit.ts'
-import { describeSampled } from '../setup/tier.ts'
+import { describeSampled, FULL } from '../setup/tier.ts'
 import { Place, until } from './harness.ts'
 
 const DIST = resolve(import.meta.dirname, '../../dist')
@@ -80,12 +80,12 @@ describeSampled(Object.entries(PROGRAMS))('in %s', (_, program) => {
     expect(await done).toMatchObject({ stdout: '1 1 1 ended\n2 2 1 ended\n12\n', stderr: '' })
   }, 120_000)
 
-  it('they do so under rankzero run, too', async () => {
+  it('they do so under rankzero run, too', FULL, async () => {
     script(place, '', 'go')
     const { stdout, stderr } = await place.run(['run', '--', ...program()], envOf(place))
     // The first run is the job's, and stays open. The second may have ended by the time it is read.
     expect(stdout, stderr).toMatch(/^1 1 1 live\n2 2 1 \w+\n12\n$/)
-  }, 120_000)
+  })
 
   it('a short later run is delivered while the process lives', async () => {
     place.start(program(), { ...envOf(place), STAY: '1' })

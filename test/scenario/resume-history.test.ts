@@ -3,6 +3,7 @@ import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { envOf, PYTHON, script } from '../python/kit.ts'
+import { itSampled } from '../setup/tier.ts'
 import { Place } from './harness.ts'
 
 let place: Place
@@ -50,7 +51,7 @@ it('undo-rewind restores the history that a test of an early checkpoint has hidd
   expect((await place.run(['undo-rewind', run!])).stderr).toContain('no rewind of run')
 })
 
-it.each(['older', 'missing'])('a run whose ledger is %s continues, and records the gap', async (how) => {
+itSampled(['older', 'missing'])('a run whose ledger is %s continues, and records the gap', async (how) => {
   await job('train(0, 5)')
   copyFileSync(ledger(), join(place.root, 'backup'))
   await job('train(5, 10); save()')

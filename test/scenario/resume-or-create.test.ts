@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest'
 import { elect, headLockName } from '../../lib/lock/election.ts'
 import { meetingOfRun } from '../../lib/rank/index.ts'
 import type { RunSummary } from '../../lib/reader/run-summary.ts'
-import { itSampled } from '../setup/tier.ts'
+import { FULL, itSampled } from '../setup/tier.ts'
 import { Place, until, type Ended } from './harness.ts'
 
 let place: Place
@@ -103,7 +103,7 @@ itSampled([
   120_000,
 )
 
-it("starts beside a live job with its key in another project, but not beside that job's twin", async () => {
+it('starts beside a live job with its key in another project, but not in the same one', FULL, async () => {
   const live1 = place.run([...KEYED, '--', ...TRAIN], inProject('digits', { UNTIL: 'done' }))
   await live(1)
   expect((await place.run([...KEYED, '--', ...TRAIN], inProject('digits'))).code).toBe(75)
@@ -114,7 +114,7 @@ it("starts beside a live job with its key in another project, but not beside tha
   writeFileSync(join(place.root, 'done'), '')
   await printed(live1)
   expect(byProject()).toMatchObject({ digits: { key: 'k', rows: 3 }, speech: { key: 'k', rows: 2 } })
-}, 120_000)
+})
 
 it('does not count the time between two jobs as duration', async () => {
   await printed(place.run([...KEYED, '--', ...TRAIN]))

@@ -147,7 +147,7 @@ for k in range(3):
     .toEqual(Array(3).fill(['same', null, 'finished']))
 })
 
-it('agent and aggregators killed in the middle of a sweep: every point is in its run once', async () => {
+it('agent and aggregators killed during a sweep: every point is in its run once', FULL, async () => {
   const env = { ...envOf(place), RUNS: '4', STEPS: '2000' }
   const run = place.start(['run', '--nproc', '2', '--exit-timeout', '200', '--', ...sweep('Python')], env)
   await until('the second run', 120_000, () => place.runs().length >= 2)

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { envOf, PYTHON, script } from '../python/kit.ts'
+import { sized } from '../setup/tier.ts'
 import { Place } from './harness.ts'
 
 /** A job has a list of commands for each rank. `fork` and `new` must come first. */
@@ -52,10 +53,10 @@ for (const [name, first, second] of commands) {
 }`
 
 describe.each([
-  ['Python', PYTHON, IN_PYTHON, 'train.py'],
-  ['Node', process.execPath, IN_NODE, 'train.mjs'],
-])('in %s', (_, program, code, file) => {
-  it.for(CASES)('$name', { timeout: 180_000 }, async ({ jobs, curve }, test) => {
+  ['Python', PYTHON, IN_PYTHON, 'train.py', CASES],
+  ['Node', process.execPath, IN_NODE, 'train.mjs', sized({ long: CASES.slice(0, 1), full: CASES })],
+])('in %s', (_, program, code, file, cases) => {
+  it.for(cases)('$name', { timeout: 180_000 }, async ({ jobs, curve }, test) => {
     const place = new Place({ RANKZERO_EXIT_TIMEOUT: '60' })
     test.onTestFinished(() => place.dispose())
     for (const [job, ranks] of jobs.entries()) {

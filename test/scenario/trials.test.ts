@@ -148,7 +148,7 @@ trial(lr, name="lr-%d" % lr, **eval(sys.argv[1]))`,
   await expectRuns([TRIALS[0]!, 'finished 1.5,1.5,1.5', TRIALS[1]!])
 })
 
-it.each([true, false])('worker threads of Node get one run each (rankzero run: %s)', async (isSupervised) => {
+itSampled([true, false])('Node worker threads get one run each (rankzero run: %s)', async (isSupervised) => {
   const { stderr } = await train(
     isSupervised,
     node(`

@@ -10,7 +10,7 @@ import { finalRows, newDesk, type Brief } from '../state/resume-desk.ts'
 import { History, rowsToKeep, type Job } from './histories.ts'
 import { Random } from './random.ts'
 
-const SEEDS = Array.from({ length: sized({ long: 150, full: 2000 }) }, (_, i) => SEED + i)
+const SEEDS = Array.from({ length: sized({ long: 75, full: 2000 }) }, (_, i) => SEED + i)
 
 /** A node measures its offset against the head, whose own clock is hours off. Any job may be synced late. */
 function store(jobs: readonly Job[], random: Random, now: number): Desk {
