@@ -1,6 +1,6 @@
 """A trainer that saves checkpoints, most of whose files stay the same, and logs each with one peer.
 
-In: a plan of job.js as JSON in argv[1], with `steps` (checkpoints), `tensors` (files in each), `tensorBytes`
+In: a plan of job.js as JSON in argv[1], with `steps` (checkpoints), `files` (in each), `tensorBytes`
 and `changing` (files that differ from the checkpoint before).
 Out: rank-0.json in the scratch directory. For each checkpoint it has the ms from the start of the call until
 it returns (`call`), until the trainer may delete its files (`safe`), and until the copy is on disk

@@ -110,3 +110,16 @@ export function format(value) {
   if (Math.abs(value) >= 1e4) return `${(value / 1e3).toPrecision(3)} k`
   return Number(value.toPrecision(3)).toString()
 }
+
+/** By how much a time differs between rounds on a shared machine. */
+const USUAL_NOISE = 0.25
+
+/**
+ * The median with two digits, or with one if the range of the samples is a unit of the first digit or more.
+ * A single sample has the usual noise, unless it `isSteady`.
+ */
+export function rounded(samples, isSteady = false) {
+  const [value, [low, high]] = [median(samples), spread(samples)]
+  const noise = numbers(samples).length > 1 || isSteady ? high - low : USUAL_NOISE * Math.abs(value)
+  return Number(value.toPrecision(noise < 10 ** Math.floor(Math.log10(Math.abs(value))) ? 2 : 1))
+}

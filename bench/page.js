@@ -4,7 +4,7 @@
  * In: a result of run.js. Out: text of an HTML page and of an SVG, each light or dark as its reader is. Pure.
  */
 import * as echarts from 'echarts'
-import { REFERENCE, format, keyOf, median, ratios, spread } from './figures.js'
+import { REFERENCE, format, keyOf, median, ratios, rounded, spread } from './figures.js'
 import { describeMachine, referencesOf } from './report.js'
 
 const WIDTH = 720
@@ -49,7 +49,8 @@ export function chartOf(title, rows, source = '') {
     },
     series: [{
       type: 'bar', barWidth: BAR * 0.6, silent: true, label: {
-        show: true, position: 'right', ...text, formatter: ({ value }) => format(value),
+        show: true, position: 'right', ...text,
+        formatter: ({ dataIndex }) => format(rounded(known[dataIndex].samples)),
       },
       data: known.map(({ peer, samples }) => ({
         value: median(samples), itemStyle: { color: isOurs(peer) ? OURS : BARS },

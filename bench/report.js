@@ -1,5 +1,5 @@
 /** Results as text: one Markdown table per trial, peers side by side under each measure. Pure. */
-import { REFERENCE, compare, format, keyOf, median, ratios, spread } from './figures.js'
+import { REFERENCE, compare, format, keyOf, median, ratios, rounded, spread } from './figures.js'
 
 export function tableOf(header, rows) {
   const widthOf = (_, column) => Math.max(...[header, ...rows].map((row) => [...row[column]].length))
@@ -62,6 +62,8 @@ export function comparisonOf(result, before) {
 
 /** Trial → its part of a result, with what is said of the whole run. A trial that did not run has none. */
 export function resultsByTrial(result) {
+  // A job's output has paths of the machine, and these results are published.
+  const withoutOutput = (text) => text.split(', trainers were not through: ')[0]
   return new Map(result.trials.flatMap((trial) => {
     const isOwn = (text) => text.startsWith(`${trial.name} of `)
     const rows = result.rows.filter((row) => row.trial === trial.name)
@@ -69,7 +71,8 @@ export function resultsByTrial(result) {
     const own = {
       ...result, trials: [trial], rows,
       versions: Object.fromEntries(Object.entries(result.versions).filter(([peer]) => peers.has(peer))),
-      ...Object.fromEntries(['failures', 'broken', 'leftOut'].map((key) => [key, result[key].filter(isOwn)])),
+      ...Object.fromEntries(['failures', 'broken', 'leftOut'].map((key) => (
+        [key, result[key].filter(isOwn).map(withoutOutput)]))),
     }
     return rows.length ? [[trial.name, own]] : []
   }))
@@ -78,16 +81,14 @@ export function resultsByTrial(result) {
 const FIGURE = 'bench/results/cpu.svg'
 export const FIGURE_TITLE = 'CPU seconds of the whole process tree per million points'
 
-/** What the README's figure shows. Its rankzero is the one that users install. */
-export const figureRows = ({ rows }) => rows
-  .filter(({ trial, measure, peer }) => (
-    trial === 'tree' && measure === 'CPU' && !/^(node-|none$|rankzero$)/.test(peer)))
-  .map((row) => row.peer === 'rankzero-pip' ? { ...row, peer: 'rankzero' } : row)
+/** What the README's figure shows: the trackers that store every point, and JSON lines as a baseline. */
+export const figureRows = ({ rows }) => rows.filter(({ trial, measure, peer }) => (
+  trial === 'tree' && measure === 'CPU' && !/^(node-.*|none|logging|prometheus)$/.test(peer)))
 
 /** The README's line with the figure, its words and its source; a README without that line is an error. */
 export function readmeWords(text, result) {
   const sorted = figureRows(result).toSorted((a, b) => median(a.samples) - median(b.samples))
-  const words = sorted.map((row) => `${row.peer} ${format(median(row.samples))}`).join(', ')
+  const words = sorted.map((row) => `${row.peer} ${rounded(row.samples)}`).join(', ')
   const line = `![${FIGURE_TITLE}: ${words}](${FIGURE})`
   const known = text.split('\n').findIndex((each) => each.endsWith(`(${FIGURE})`))
   if (known < 0) throw new Error(`README.md has no line that ends with (${FIGURE})`)

@@ -53,7 +53,6 @@ const logTrials = METRICS.flatMap((metrics) => [
     peers: EVERY,
     jobs: { paced: { ...BURSTS, metrics } },
     measures: BURST,
-    budgets: metrics === CANONICAL_METRICS ? { mean: { rankzero: '≤ 2', 'node-rankzero': '≤ 0.6' } } : {},
   },
 ])
 

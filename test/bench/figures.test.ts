@@ -115,7 +115,7 @@ describe('as text', () => {
     expect(comparisonOf(result, before)).toMatch(/rankzero +\| m +\| 8 +\| 2 +\| 0.25 +\| better/)
   })
   test("the README's line is made of the result, and must be there", () => {
-    const cpu = resultOf([row('wandb', [60], { trial: 'tree', measure: 'CPU' }), row('rankzero-pip', [1], {
+    const cpu = resultOf([row('wandb', [60], { trial: 'tree', measure: 'CPU' }), row('rankzero', [1], {
       trial: 'tree', measure: 'CPU',
     })])
     const text = 'a\n![old](bench/results/cpu.svg)\nb'

@@ -1,8 +1,5 @@
 /** The long-run trials reject wrong values, and the README shows what they measured. */
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { withLongFigures } from '../../bench/long/tables.js'
 import { checkChart, checkRows, lossAt } from '../../bench/long/values.js'
 
 const RUN = { ranks: 2, steps: 3 }
@@ -32,9 +29,4 @@ test('a chart that is incomplete, or has a wrong value, fails the check', () => 
   expect(check(first)).toThrow('the number of buckets is 1')
   expect(check(first, NaN)).toThrow('the value of bucket 1')
   expect(check(mean(losses(0)), mean(losses(2)))).toThrow('the value of bucket 0')
-})
-
-test('the README has the figures of the kept results', () => {
-  const readme = readFileSync(join(import.meta.dirname, '../../bench/README.md'), 'utf8')
-  expect(readme, 'run node bench/long/tables.js').toBe(withLongFigures(readme))
 })

@@ -77,7 +77,8 @@ describe('kept results', () => {
     const run = {
       date: 'today', trials: [{ name: 'log-1' }, { name: 'log-10' }, { name: 'absent' }],
       rows: [row('log-1', 'a'), row('log-10', 'b')], versions: { a: '1', b: '2' },
-      failures: ['log-10 of b: no'], broken: [], leftOut: ['absent of c'],
+      failures: ['log-10 of b: no, trainers were not through: File "/home/train.py"'],
+      broken: [], leftOut: ['absent of c'],
     }
     expect([...resultsByTrial(run)]).toEqual([
       ['log-1', {
