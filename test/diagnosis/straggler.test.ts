@@ -161,6 +161,21 @@ test('an evaluation shortly before does not move the first slow step or the phas
   expectOnly(job, 0, 90, 'data')
 })
 
+test.each([2, 3, 4])('%i slow loader workers are reported from their first pause', (workers) => {
+  // Workers deliver their batches together. As they drift apart, the steps between the pauses wait a little too.
+  const waitMs = (step: number): number => (step % workers === 0 ? 130 * workers : step >= 60 ? 15 : 0)
+  const job = new Job(4).train(20, (rank, step) => rank === 3 && step >= 36 && { data: waitMs(step) })
+  expectOnly(job, 3, 36, 'data')
+})
+
+test('rare pauses before a slowdown do not move its first step', () => {
+  const job = new Job(4).train(70, (rank, step) => ({
+    compute: 200,
+    data: rank === 3 ? (step % 20 === 10 ? 300 : 0) + (step >= 100 ? 150 : 0) : 0,
+  }))
+  expectOnly(job, 3, 100, 'data')
+})
+
 test('a rank that is 25% slower in steps of seconds is found', () => {
   const job = new Job(4).train(120, (rank, step) => ({ compute: rank === 3 && step >= 10 ? 3750 : 3000 }))
   expectOnly(job, 3, 10, 'compute')

@@ -76,14 +76,21 @@ type PeerMean = (count: number) => number
 /** Null unless the rank is slow now, either in nearly every step or through repeated pauses. */
 export function slowdownOf(excess: readonly Excess[], rank: number, peerMean: PeerMean): Slowdown | null {
   const steady = describe(excess, steadySince(excess), rank, peerMean)
-  if (steady !== null) return steady
   // Pauses in other code are checkpoints, logging or evaluation, and on rank 0 evaluation also loads data.
   for (const phase of rank === 0 ? (['gc'] as const) : (['gc', 'data'] as const)) {
     const paused = describe(excess, pausesSince(excess, phase), rank, peerMean)
-    if (paused?.phase === phase) return paused
+    if (paused?.phase !== phase) continue
+    if (steady === null || beganWith(steady, excess.slice(paused.from, steady.from))) return paused
   }
-  return null
+  return steady
 }
+
+/**
+ * Whether the samples before a steady slowdown are part of it. Loader workers deliver in bursts, and noise
+ * decides whether the short waits between those count as slow, so a steady stretch can start at any step.
+ */
+const beganWith = ({ phase, excessMs }: Slowdown, before: readonly Excess[]): boolean =>
+  phase !== null && before.length > 0 && perStep(before, phase) > excessMs / 2
 
 /** The start of the stretch up to now in which slow samples outnumber the others by the most. */
 function steadySince(excess: readonly Excess[]): number | null {
