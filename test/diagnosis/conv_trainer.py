@@ -17,7 +17,7 @@ from torch.utils.data import DataLoader, Dataset, DistributedSampler
 
 FAULT, BAD_RANK = sys.argv[1], int(sys.argv[2])
 BAD_STEP, STEPS, STEPS_MAX, BATCH, CLASSES = 40, 300, 5000, 4, 5
-DEVICE_S, SLOW_IMAGE_S, CHECKPOINT_S, CHECKPOINT_EVERY = 0.04, 0.1, 2, 100
+DEVICE_S, SLOW_IMAGE_S, CHECKPOINT_S, CHECKPOINT_EVERY = 0.04, 0.15, 2, 100
 
 
 class Images(Dataset):
@@ -68,7 +68,8 @@ def train(rank: int, world: int) -> None:
         average_gradients(model)
         optimizer.step()
         optimizer.zero_grad()
-        if rank == 0 and step % CHECKPOINT_EVERY == CHECKPOINT_EVERY - 1:
+        # A slow loader would catch up during a checkpoint, and its slowdown would begin anew.
+        if FAULT != "straggler" and rank == 0 and step % CHECKPOINT_EVERY == CHECKPOINT_EVERY - 1:
             torch.save(model.state_dict(), "model.pt")
             time.sleep(CHECKPOINT_S)
         is_done = torch.tensor(Path("stop").exists() if FAULT == "straggler" else step == STEPS)
