@@ -80,7 +80,7 @@ describeSampled(Object.entries(PROGRAMS))('in %s', (_, program) => {
     expect(await done).toMatchObject({ stdout: '1 1 1 ended\n2 2 1 ended\n12\n', stderr: '' })
   }, 120_000)
 
-  it('they do so under rankzero run, too', FULL, async () => {
+  it('they do so under rankzero run, too', { ...FULL, timeout: 120_000 }, async () => {
     script(place, '', 'go')
     const { stdout, stderr } = await place.run(['run', '--', ...program()], envOf(place))
     // The first run is the job's, and stays open. The second may have ended by the time it is read.

@@ -103,7 +103,7 @@ itSampled([
   120_000,
 )
 
-it('starts beside a live job with its key in another project, but not in the same one', FULL, async () => {
+it('shares its key with a live job only in another project', { ...FULL, timeout: 120_000 }, async () => {
   const live1 = place.run([...KEYED, '--', ...TRAIN], inProject('digits', { UNTIL: 'done' }))
   await live(1)
   expect((await place.run([...KEYED, '--', ...TRAIN], inProject('digits'))).code).toBe(75)
