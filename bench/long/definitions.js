@@ -7,8 +7,8 @@ export const GROWTH_LIMITS = { rows: 2, 'first chart': 1.5, resume: 1.3 }
 /** Bytes per point of the whole run directory, derived files included. */
 export const DISK_LIMIT = 16
 const BASELINE_LIMITS = { rows: 3, 'first chart': 2, resume: 4, 'ten runs': 5 }
-export const TABLE_ROWS = ['rows', 'first chart', 'resume', 'sync', 'pyarrow', 'DuckDB', 'TensorBoard']
-export const DISK_KINDS = ['total', 'ledger', 'segments', 'rows', 'pyramid', 'snapshots', 'other']
+const TABLE_ROWS = ['rows', 'first chart', 'resume', 'sync', 'pyarrow', 'DuckDB', 'TensorBoard']
+const DISK_KINDS = ['total', 'ledger', 'segments', 'rows', 'pyramid', 'snapshots', 'other']
 export const SHORT_LIVE_STEPS = 2000
 export const SHAPES = {
   day: { ...USUAL, steps: 200_000 },
@@ -24,7 +24,7 @@ const costMeasures = (name, limit) => ({
   [`${name}, memory`]: lower('MB', ['rows', 'first chart', 'ten runs'].includes(name) && 300),
 })
 
-export const describeShape = ({ ranks, metrics, steps }) =>
+const describeShape = ({ ranks, metrics, steps }) =>
   Object.entries({ ranks, metrics, steps })
     .map(([what, n]) => `${n.toLocaleString('en')} ${what}`)
     .join(' × ')
