@@ -162,7 +162,7 @@ test('an evaluation shortly before does not move the first slow step or the phas
 })
 
 test.each([2, 3, 4])('%i slow loader workers are reported from their first pause', (workers) => {
-  // Workers deliver their batches together. As they drift apart, the steps between the pauses wait a little too.
+  // Workers deliver in bursts. As they drift apart, the steps between the pauses wait a little too.
   const waitMs = (step: number): number => (step % workers === 0 ? 130 * workers : step >= 60 ? 15 : 0)
   const job = new Job(4).train(20, (rank, step) => rank === 3 && step >= 36 && { data: waitMs(step) })
   expectOnly(job, 3, 36, 'data')
