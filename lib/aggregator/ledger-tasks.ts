@@ -3,11 +3,13 @@
  * best values. It reads in short slices and pauses between readings, so that no acknowledgement is late.
  */
 import { setImmediate } from 'node:timers/promises'
+import { InvariantError } from '../base/assert.ts'
 import { monotonicMs, sleep } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { printable } from '../base/printable.ts'
 import type { Notice } from '../journal/notices.ts'
 import { NotFetched, whenFetched } from '../ledger/fetcher.ts'
+import { checkCut } from '../query/rewind/core-check.ts'
 import { nextRewind, noteOf, resolveRewind } from '../query/rewind/index.ts'
 import { summarize } from '../query/summaries.ts'
 import { NO_CUT } from '../state/rewinds/cuts.ts'
@@ -130,12 +132,22 @@ export function rewinder(options: TaskOptions, notices: Notice[]): LedgerTask {
       notices.push({ id, line: printable(line) })
   }
   function* read(): Generator<void, CutBody> {
-    const rewind = nextRewind(state)
+    const [rewind, { pos }] = [nextRewind(state), state]
     try {
       const body = yield* resolveRewind(committer.ledger, state, rewind)
+      checkCut(state, rewind, body.cut)
       if (rewind.resolved?.cut.line === undefined) tell(`rewind:${body.instance}:${body.seq}`, body.cut.line)
       return body
     } catch (error) {
+      if (error instanceof InvariantError) {
+        const line =
+          `cannot rewind the run: ${error.message}. No data is lost, but the steps after the checkpoint ` +
+          'stay in the run. Please report this bug.'
+        options.report(line)
+        tell(`rewind:${error.message}`, line)
+        // Retries would fail too, and hold up the later rewinds, the rows that wait for them, and the exit.
+        return noteOf(rewind, pos, { ...NO_CUT, line })
+      }
       if (rewind.resolved !== null || error instanceof NotFetched) throw error
       tell(
         'rewind',

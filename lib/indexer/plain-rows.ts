@@ -5,7 +5,7 @@
  * them. None of its points is superseded, and its bucket can be computed as it closes. That is proved by
  * counting records, so a late, repeated, rejected or rewound one only sends its step the usual way.
  */
-import { present } from '../base/assert.ts'
+import { present, valueAt } from '../base/assert.ts'
 import { greatest } from '../base/extremes.ts'
 import type { Entry } from '../ledger/index.ts'
 import { AT, concat, STRIDE, type Buckets } from '../query/charts/core-buckets.ts'
@@ -81,9 +81,9 @@ export class PlainRows {
       const isCounted = isLarge && this.#room.steps >= group.count
       let top = -1
       for (let i = 0; i < group.count; i++) {
-        const step = group.steps[i] ?? NaN
+        const step = valueAt(group.steps, i)
         top = Math.max(top, step)
-        if (isCounted) this.#tally(shape, step, member, group.times[i] ?? NaN)
+        if (isCounted) this.#tally(shape, step, member, valueAt(group.times, i))
       }
       raise(this.#tops, shape, top)
       if (!isCounted) raise(this.#uncounted, shape, top)

@@ -1,4 +1,5 @@
 /** Computes merged rows for rows/*.parquet, by the same rules as `export`. */
+import { present, valueAt } from '../base/assert.ts'
 import { ROW_AT, ROW_STRIDE } from '../derived/row-files.ts'
 import { AT } from '../query/charts/core-buckets.ts'
 import { countedIn, orderOf, winnersOf, type Order } from '../query/core-order.ts'
@@ -54,7 +55,7 @@ export function computeRows(
 function takePlain({ plain }: Pass, { family, range }: Wanted, row: Float64Array, take: TakeRow): void {
   for (const metric of metricsOf(family)) {
     for (const { bucket, isNull } of plain.rowsOf(metric, range)) {
-      const field = (at: number): number => bucket[at] ?? NaN
+      const field = (at: number): number => valueAt(bucket, at)
       row[ROW_AT.metric] = metric.id
       row[ROW_AT.step] = field(AT.firstStep)
       row[ROW_AT.time] = wholeMs(field(AT.firstTime))
@@ -111,10 +112,11 @@ class Merger {
     const weights = records.some((one) => one.weights !== null) ? records.map((one) => one.weights) : null
     row[ROW_AT.metric] = metric.id
     for (let i = 0; i < steps.length; i++) {
-      const [step, lowest] = [steps[i] ?? NaN, starts[i] ?? 0]
+      const [step, lowest] = [valueAt(steps, i), valueAt(starts, i)]
       if (step < first || step > last) continue
       row[ROW_AT.step] = step
-      row[ROW_AT.time] = wholeMs(records[of[lowest] ?? 0]?.times[at[lowest] ?? 0] ?? 0)
+      const { times } = present(records[valueAt(of, lowest)], 'a row has a record')
+      row[ROW_AT.time] = wholeMs(valueAt(times, valueAt(at, lowest)))
       if (view === 'mean' && this.#figures.takeMean(order, i, columns, weights, ranks)) {
         this.#give(this.#figures.mean, this.#figures)
         continue

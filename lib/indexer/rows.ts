@@ -4,6 +4,7 @@
  * A pass computes the rows of the steps that changed, and rewrites the files that have older rows of those
  * steps. New rows join the last file until it is full.
  */
+import { present, valueAt } from '../base/assert.ts'
 import type { ByteRange, DerivedFile, SectionKey } from '../derived/index.ts'
 import { decodeRows, encodeRows, ROW_AT, ROW_STRIDE, rowIndexOf } from '../derived/row-files.ts'
 import { changesSince, marksOf, type Marks } from '../query/charts/changes.ts'
@@ -40,6 +41,12 @@ export const rowsPart = (fileRows = ROW_FILE_ROWS): Part<RowFiles> => ({
   begin: (pass, previous) => ({ finish: () => update(pass, previous, fileRows) }),
 })
 
+/** The changed steps, by metric ID. */
+type Changes = readonly (readonly StepRange[])[]
+
+const changesOf = (changes: Changes, id: number): readonly StepRange[] =>
+  present(changes[id], 'a stored row is of a metric of its run')
+
 function update(pass: Pass, previous: RowFiles | null, fileRows: number): RowFiles {
   const history = historyIn(pass.state)
   const { list, families } = history.metrics
@@ -48,7 +55,7 @@ function update(pass: Pass, previous: RowFiles | null, fileRows: number): RowFil
   const changed = new Map([...families].map((family) => [family, covering(changes(family), ROW_RANGES_MAX)]))
   const isKnown = ({ metrics }: Family): boolean => metrics.some(({ id }) => id < (previous?.metrics ?? 0))
   const outdated = union([...changed].flatMap(([family, ranges]) => (isKnown(family) ? ranges : [])))
-  const byMetric = list.map(({ family }) => changed.get(family) ?? [])
+  const byMetric = list.map(({ family }) => present(changed.get(family), 'a metric has a family'))
   const [old, hasNew] = [previous?.files ?? [], byMetric.some((ranges) => ranges.length > 0)]
   const scale = Math.min(passScaleOf(pass.state), ROW_FILE_SCALE_MAX)
   const out = new RowWriter(pass, history, fileRows * scale, (old.at(-1)?.number ?? 0) + 1)
@@ -57,7 +64,9 @@ function update(pass: Pass, previous: RowFiles | null, fileRows: number): RowFil
     if (!mayGrow && !file.steps.some((steps) => overlaps(outdated, steps))) return true
     const data = pass.read(file)
     const index = rowIndexOf(data, file.index)
-    const isOutdated = index.blocks.some(([id, , first, last]) => overlaps(byMetric[id] ?? [], [first, last]))
+    const isOutdated = index.blocks.some(([id, , first, last]) =>
+      overlaps(changesOf(byMetric, id), [first, last]),
+    )
     if (mayGrow || isOutdated) out.reopen(file, decodeRows(data, index), byMetric)
     return !mayGrow && !isOutdated
   })
@@ -90,12 +99,12 @@ class RowWriter {
   }
 
   /** Takes the rows of an old file, except those in the changed steps of each metric. */
-  reopen({ number }: RowFile, rows: Float64Array, changed: readonly (readonly StepRange[])[]): void {
+  reopen({ number }: RowFile, rows: Float64Array, changed: Changes): void {
     this.#freeNumbers.push(number)
     const step: [number, number] = [0, 0]
     for (let at = 0; at < rows.length; at += ROW_STRIDE) {
-      step[0] = step[1] = rows[at + ROW_AT.step] ?? NaN
-      if (!overlaps(changed[rows[at + ROW_AT.metric] ?? 0] ?? [], step)) this.add(rows, at)
+      step[0] = step[1] = valueAt(rows, at + ROW_AT.step)
+      if (!overlaps(changesOf(changed, valueAt(rows, at + ROW_AT.metric)), step)) this.add(rows, at)
     }
     // With new rows in it, the next pass would have to rewrite it again.
     if (this.isLarge(this.#used / ROW_STRIDE)) this.#flush()
@@ -108,7 +117,7 @@ class RowWriter {
       this.#rows = new Float64Array(Math.min(4 * full.length, this.#room * ROW_STRIDE))
       this.#rows.set(full)
     }
-    for (let i = 0; i < ROW_STRIDE; i++) this.#rows[this.#used++] = rows[at + i] ?? NaN
+    for (let i = 0; i < ROW_STRIDE; i++) this.#rows[this.#used++] = valueAt(rows, at + i)
     if (this.#used === this.#room * ROW_STRIDE) this.#flush()
   }
 

@@ -1,4 +1,5 @@
 /** Reads the metrics of artifact versions from a ledger: the values of their own step, merged over ranks. */
+import { valueAt } from '../base/assert.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { ARTIFACT_METRICS_MAX, STEP_SPAN_ENTRIES_MAX } from './limits.ts'
 import type { State } from '../state/index.ts'
@@ -9,7 +10,7 @@ import { shapeOf } from '../state/rows/merge.ts'
 import { modeAt } from '../state/rows/merge-rules.ts'
 import { valueOf } from '../state/rows/mesh.ts'
 import type { Metric, Rank, Shape } from '../state/model.ts'
-import { at, passOf } from '../state/rewinds/passes.ts'
+import { passOf } from '../state/rewinds/passes.ts'
 import { newSample, reduce } from '../state/rows/reduce.ts'
 import type { Save, Span } from '../state/metadata/saved-steps.ts'
 import { Collector } from './core-records.ts'
@@ -118,7 +119,8 @@ function* collectedAt(ledger: Ledger, state: State, step: number, span: Span): G
   for (const { member, shape, n, seqs, times, weights, columns } of collector.all()) {
     for (let i = 0; i < n && member.launch !== null && isAccepted(member); i++) {
       const values = Float64Array.from(columns, (column) => column?.[i] ?? NaN)
-      yield { member, shape, seq: at(seqs, i), time: at(times, i), weight: weights?.[i] ?? NaN, values }
+      const [seq, time] = [valueAt(seqs, i), valueAt(times, i)]
+      yield { member, shape, seq, time, weight: weights?.[i] ?? NaN, values }
     }
   }
 }

@@ -3,6 +3,7 @@ import { State } from '../../lib/state/index.ts'
 import type { EndedBody, NoteDraft } from '../../lib/state/types.ts'
 import { decodeBatch } from '../../lib/wire/index.ts'
 import type { Sender } from './sender.ts'
+import { checkCut } from '../../lib/query/rewind/core-check.ts'
 import { nextRewind, resolveRewind } from '../../lib/query/rewind/index.ts'
 
 /** A ledger in memory; notes go through JSON as they do on disk. */
@@ -111,7 +112,10 @@ export class Desk {
   /** What the aggregator does with the rewinds that need a note. */
   resolve(): this {
     while (this.state.timeline.unresolved.size > 0) {
-      this.note('cut', finish(resolveRewind(this.ledger, this.state, nextRewind(this.state))))
+      const rewind = nextRewind(this.state)
+      const body = finish(resolveRewind(this.ledger, this.state, rewind))
+      checkCut(this.state, rewind, body.cut)
+      this.note('cut', body)
     }
     return this
   }

@@ -1,4 +1,5 @@
 /** Finds the calls of `state_dict()` that loaded states name, and when their checkpoints were complete. */
+import { present } from '../../base/assert.ts'
 import { greatest } from '../../base/extremes.ts'
 import { entriesWith, payloadTopic } from '../../derived/positions.ts'
 import { Kind, type Bodies } from '../../record/index.ts'
@@ -61,7 +62,8 @@ function* laterCalls(
   if (others.every(({ member }) => counted.has(member)))
     return { marks: others.filter(isAlike), isDoubtful: false }
   const isNext = (one: Mark): boolean =>
-    (one.seq ?? 0) > (savers.get(one.member)?.seq ?? Infinity) && !isAlike(one)
+    present(one.seq, 'a mark in the ledger has a record') > (savers.get(one.member)?.seq ?? Infinity) &&
+    !isAlike(one)
   const next = new Map(
     marks
       .filter(isNext)

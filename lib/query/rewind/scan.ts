@@ -1,4 +1,5 @@
 /** Reads what a rewind applies to from the ledger. Each reading yields after every batch. */
+import { valueAt } from '../../base/assert.ts'
 import { entriesWith, payloadTopic } from '../../derived/positions.ts'
 import type { Entry } from '../../ledger/index.ts'
 import { countsOf, isOfStep, Kind, type Asset } from '../../record/index.ts'
@@ -7,7 +8,7 @@ import { isAccepted } from '../../state/membership/members.ts'
 import { shapeOf } from '../../state/rows/merge.ts'
 import { launchOf, rankOf } from '../../state/model.ts'
 import type { Family, Member, Presence, Shape, Stretch } from '../../state/model.ts'
-import { at, passOf } from '../../state/rewinds/passes.ts'
+import { passOf } from '../../state/rewinds/passes.ts'
 import { jsonOf } from '../../state/payload.ts'
 import { assetOf } from '../../state/metadata/run-metadata.ts'
 import type { BatchOutline, BatchPayload } from '../../wire/batch-decode.ts'
@@ -51,9 +52,9 @@ export function* readRecords(
         const shape = shapeOf(member, batch, group)
         if (shape === null || !shapes.has(shape)) continue
         for (let i = 0; i < group.count; i++) {
-          const [seq, time] = [at(group.seqs, i), at(group.times, i) + member.clock.offset]
+          const [seq, time] = [valueAt(group.seqs, i), valueAt(group.times, i) + member.clock.offset]
           const pass = passOf(member, seq)
-          if (scope.reaches(member, pass)) take(shape, member, pass, seq, at(group.steps, i), time)
+          if (scope.reaches(member, pass)) take(shape, member, pass, seq, valueAt(group.steps, i), time)
         }
       }
     },

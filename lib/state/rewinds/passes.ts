@@ -5,7 +5,7 @@
  * a lower step than before. The ranks of a launch go back together, so the number of a pass identifies an
  * in-process rollback on every rank without comparing clocks, also on ranks that do not call `resume()`.
  */
-import { present } from '../../base/assert.ts'
+import { valueAt } from '../../base/assert.ts'
 import { Kind } from '../../record/index.ts'
 import { parseState } from '../../record/run-state.ts'
 import { PASSES_MAX } from '../limits.ts'
@@ -25,9 +25,6 @@ export interface Changes {
   /** New stretches that do not merely repeat one of another rank. */
   stretches: number
 }
-
-/** A value of a column, which has one for each record of its group. */
-export const at = (column: ArrayLike<number>, i: number): number => present(column[i], 'a column is complete')
 
 /** The pass of a record. */
 export function passOf({ turns }: Member, seq: number): number {
@@ -55,7 +52,7 @@ export function follow(member: Member, batch: Batch, groups: readonly ShapedGrou
   }))
   for (const one of groups) {
     for (let i = 0; i < one[1].count; i++) {
-      const seq = at(one[1].seqs, i)
+      const seq = valueAt(one[1].seqs, i)
       if (seq >= from) inOrder.push({ seq, take: () => logged(member, one, i, changes) })
     }
   }
@@ -66,10 +63,10 @@ export function follow(member: Member, batch: Batch, groups: readonly ShapedGrou
 function ascends(member: Member, [shape, { count, seqs, steps }]: ShapedGroup, from: number): boolean {
   let last = member.unpack().stretches.get(shape)?.last ?? -1
   for (let i = 0; i < count; i++) {
-    if (at(steps, i) < last) return false
-    last = at(steps, i)
+    if (valueAt(steps, i) < last) return false
+    last = valueAt(steps, i)
   }
-  return at(seqs, 0) >= from
+  return valueAt(seqs, 0) >= from
 }
 
 /** The usual batch, which needs no sorting by seq. */
@@ -82,9 +79,9 @@ function followAscending(member: Member, groups: readonly ShapedGroup[], changes
     if (!shape.isAutomatic && stepAt(group) > stepAt(ownLead)) ownLead = group
   }
   for (const [shape, { count, seqs, steps }] of groups) {
-    const stretch = stretchOf(member, shape, at(steps, 0), at(seqs, 0), changes)
-    for (let i = 0; i < count; i++) extend(stretch, shape, at(steps, i), changes)
-    const seq = at(seqs, count - 1)
+    const stretch = stretchOf(member, shape, valueAt(steps, 0), valueAt(seqs, 0), changes)
+    for (let i = 0; i < count; i++) extend(stretch, shape, valueAt(steps, i), changes)
+    const seq = valueAt(seqs, count - 1)
     reached(member, shape, stretch.last, Math.max(details.highest, stepAt(lead, seq)))
     stretch.isBehind = Math.max(details.highestOwn, stepAt(ownLead, seq)) > stretch.last + 1
   }
@@ -96,8 +93,8 @@ function followAscending(member: Member, groups: readonly ShapedGroup[], changes
 function stepAt(group: Group | undefined, seq = Infinity): number {
   if (group === undefined) return -1
   let i = group.count - 1
-  while (i >= 0 && at(group.seqs, i) > seq) i--
-  return i < 0 ? -1 : at(group.steps, i)
+  while (i >= 0 && valueAt(group.seqs, i) > seq) i--
+  return i < 0 ? -1 : valueAt(group.steps, i)
 }
 
 function logged(
@@ -107,10 +104,10 @@ function logged(
   changes: Changes,
 ): void {
   const details = member.edit()
-  const [seq, step] = [at(seqs, i), at(steps, i)]
+  const [seq, step] = [valueAt(seqs, i), valueAt(steps, i)]
   const isBack = step < (details.stretches.get(shape)?.last ?? -1)
   if (isBack && member.turns.length < PASSES_MAX && launchOf(member).kind !== 'legacy')
-    turn(member, { seq, time: at(times, i) + member.clock.offset, step: null })
+    turn(member, { seq, time: valueAt(times, i) + member.clock.offset, step: null })
   const stretch = stretchOf(member, shape, step, seq, changes)
   extend(stretch, shape, step, changes)
   stretch.isBehind = details.highestOwn > step + 1
