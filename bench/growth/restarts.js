@@ -55,11 +55,18 @@ export const measure = () =>
     return results
   })
 
-export const guard = () =>
+/** The size of status.json after 30 launches, divided by that after one. */
+export const statusGrowth = () =>
   Workspace.use(async (space) => {
     const { runs } = await bothRuns(space, REDUCED)
     const [small, large] = runs.map(({ dir }) => statSync(join(dir, 'status.json')).size)
-    const rows = [{ name: 'status.json after 30 launches, bytes / after 1', bound: 5, now: large / small }]
+    return large / small
+  })
+
+export const guard = () =>
+  Workspace.use(async (space) => {
+    const { runs } = await bothRuns(space, REDUCED)
+    const rows = []
     for (const name of BUDGETED) {
       const isWithin = ([one, many]) => many.cpu / one.cpu <= TARGET
       const [one, many] = await leastCosts(space, runs, OPERATIONS[name], isWithin)

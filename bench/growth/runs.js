@@ -7,7 +7,8 @@ import { runIdAt } from '../long/generate.js'
 import { PYTHON, Workspace } from '../long/workspace.js'
 
 const START = Date.UTC(2026, 0, 1)
-const [RUNS_GROWTH, NAMES_GROWTH, PAGE_MB] = [5, 2, 1]
+const [RUNS_GROWTH, NAMES_GROWTH] = [5, 2]
+export const PAGE_MB = 1
 /** Other load only adds CPU time, so the least of the rounds counts. */
 const [ROUNDS, GUARD_ROUNDS_MAX] = [4, 6]
 const SHAPES = {
@@ -231,7 +232,15 @@ export const measure = () =>
     }
   })
 
-/** Returns { name, bound, now } for the growth of each operation, and for the size of the first page. */
+/** The size of the dashboard's first page for `many` runs or for `wide` ones, once the catalog is filled. */
+export const firstPageMB = (shape) =>
+  Workspace.use(async (space) => {
+    const runs = await directoryOf(space, GUARD_SHAPES[shape])
+    await OPERATIONS.list(space, runs)
+    return (await dashboard(space, runs, false)).mb
+  })
+
+/** Returns { name, bound, now } for the growth of each operation. */
 export const guard = () =>
   Workspace.use(async (space) => {
     const directories = await directoriesOf(space, GUARD_SHAPES)
@@ -246,8 +255,6 @@ export const guard = () =>
       for (const [i, now] of growthOf(least).entries()) {
         rows.push({ name: `${name}, CPU of ${grown[i]} / ${base}`, bound: bounds[i], now })
       }
-      const mb = Math.max(least[1].mb, least[2].mb)
-      if (!Number.isNaN(mb)) rows.push({ name: `${name}, MB`, bound: PAGE_MB, now: mb })
     }
     return rows
   })

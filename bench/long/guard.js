@@ -1,6 +1,6 @@
 /** For bench/guard.js: a run of 40,000 steps must open and resume at nearly the cost of one of 4,000. */
-import { DISK_LIMIT, GROWTH_LIMITS, TABLE_STEPS, USUAL } from './definitions.js'
-import { diskUse, firstChart, readRows, resume, syncedRun } from './operations.js'
+import { GROWTH_LIMITS, TABLE_STEPS, USUAL } from './definitions.js'
+import { firstChart, readRows, resume, syncedRun } from './operations.js'
 import { Workspace } from './workspace.js'
 
 const OPERATIONS = { rows: readRows, 'first chart': firstChart, resume: resume }
@@ -21,12 +21,12 @@ export async function leastCosts(space, runs, operation, isEnough) {
 
 const growthOf = ([short, long]) => long.cpu / short.cpu
 
-/** Returns { name, bound, now } for the disk use of the longer run, and for each operation. */
+/** Returns { name, bound, now } for each operation. */
 export const measureGrowth = () =>
   Workspace.use(async (space) => {
     const runs = []
     for (const steps of TABLE_STEPS) runs.push((await syncedRun(space, { ...USUAL, steps })).run)
-    const rows = [{ name: 'disk, bytes/point', bound: DISK_LIMIT, now: diskUse(runs[1]).total }]
+    const rows = []
     for (const [name, bound] of Object.entries(GROWTH_LIMITS)) {
       const now = growthOf(
         await leastCosts(space, runs, OPERATIONS[name], (costs) => growthOf(costs) <= bound),

@@ -59,7 +59,7 @@ describe("the README's figure", () => {
 describe('kept results', () => {
   test('are one of each trial, under its name, and no generated pages', () => {
     const listed = execFileSync('git', ['ls-files', 'bench/results'], { cwd: ROOT, encoding: 'utf8' })
-    const others = ['cpu.svg', 'guard.json']
+    const others = ['cpu.svg']
     const names = listed.trim().split('\n').map((path) => path.replace('bench/results/', ''))
       .filter((name) => !others.includes(name))
     expect(names).toContain('tree.json')

@@ -1,0 +1,100 @@
+/** Costs that can be counted, and so hold on any machine under any load. bench/guard.js compares times. */
+import { execFileSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { statusGrowth } from '../../bench/growth/restarts.js'
+import { firstPageMB, PAGE_MB } from '../../bench/growth/runs.js'
+import { benchPath, runJson } from '../../bench/kit.js'
+import { DISK_LIMIT, USUAL } from '../../bench/long/definitions.js'
+import { diskUse, syncedRun } from '../../bench/long/operations.js'
+import { METRIC } from '../../bench/long/values.js'
+import { Workspace } from '../../bench/long/workspace.js'
+import type { Ledger } from '../../lib/ledger/index.ts'
+import { historyOf } from '../../lib/query/history.ts'
+import { openToRead } from '../../lib/query/index.ts'
+import { rows } from '../../lib/query/tables/export-rows.ts'
+import { scratch } from '../journal/helpers.ts'
+import { overviewOf } from '../query/overview-kit.ts'
+import { CLI, Place, TRAINER } from '../scenario/harness.ts'
+
+function entriesRead(dir: string, read: (ledger: Ledger) => void): number {
+  const ledger = openToRead(dir)
+  const entries = ledger.entries.bind(ledger)
+  let count = 0
+  vi.spyOn(ledger, 'entries').mockImplementation(function* (...range) {
+    for (const entry of entries(...range)) {
+      count++
+      yield entry
+    }
+  })
+  read(ledger)
+  ledger.close()
+  return count
+}
+
+test('a run of 40,000 steps takes few bytes per point, and its rows and charts read few entries', () =>
+  Workspace.use(async (space: Workspace) => {
+    const { run } = await syncedRun(space, { ...USUAL, steps: 40_000 })
+    expect(diskUse(run)['total']).toBeLessThanOrEqual(DISK_LIMIT)
+    const read = entriesRead(run.dir, (ledger) => {
+      expect([...rows(ledger, { metric: METRIC })]).toHaveLength(40_000)
+      const history = historyOf(ledger)
+      overviewOf(ledger, history, history.metrics.list[0]!, { buckets: 800 })
+    })
+    // The ledger has over 360,000.
+    expect(read).toBeLessThanOrEqual(10)
+  }))
+
+test('a burst takes few bytes per point on disk', async () => {
+  const flags = [
+    '--peers',
+    'rankzero',
+    '--rounds',
+    '1',
+    '--json',
+    '--out',
+    join(scratch('disk'), 'tree.json'),
+  ]
+  const result = await runJson([process.execPath, benchPath('run.js'), 'tree', ...flags])
+  const { samples } = result.rows.find(({ measure }: { measure: string }) => measure === 'disk')
+  expect(samples[0]).toBeLessThanOrEqual(4.15)
+})
+
+test('status.json stays small after 30 launches', async () => {
+  expect(await statusGrowth()).toBeLessThanOrEqual(5)
+})
+
+test.each(['many', 'wide'])("the dashboard's first page stays small with %s runs", async (shape) => {
+  expect(await firstPageMB(shape)).toBeLessThanOrEqual(PAGE_MB)
+})
+
+test('a job starts three processes, and syncs a network disk by the second, not by the step', async () => {
+  const place = new Place({ T_STEPS: '1000', T_RATE: '100', RANKZERO_EXIT_TIMEOUT: '60' })
+  onTestFinished(() => place.dispose())
+  const [library, trace] = [join(place.root, 'network.so'), join(place.root, 'trace')]
+  execFileSync('cc', ['-shared', '-fPIC', '-o', library, join(TRAINER, '../network.c'), '-ldl'])
+  const strace = [
+    '/usr/bin/strace',
+    '-f',
+    '--seccomp-bpf',
+    '-s999',
+    '-o',
+    trace,
+    '-E',
+    `LD_PRELOAD=${library}`,
+  ]
+  const job = [process.execPath, CLI, 'run', '--nproc', '4', '--', process.execPath, TRAINER]
+  const { code, stderr, ms } = await place.run([...strace, '-e', 'trace=execve,fsync,fdatasync', ...job], {
+    RZ_NETWORK: place.dir,
+  })
+  expect(code, stderr).toBe(0)
+  expect(place.picture()).toMatchObject({ status: 'finished', books: { admitted: 8000 } })
+  const calls = readFileSync(trace, 'utf8')
+  const started = [...calls.matchAll(/execve\("[^"]*\/node", .*?main\.js", "([\w-]+)"/g)].map(
+    ([, name]) => name!,
+  )
+  expect(started.sort()).toEqual(['agent', 'aggregator', 'run'])
+  // A slower machine gets a larger allowance. The start and the end take about 100 calls.
+  expect(calls.match(/ f(data)?sync\(/g)!.length).toBeLessThanOrEqual(130 + (5 * ms) / 1000)
+})
