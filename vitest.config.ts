@@ -1,34 +1,24 @@
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import { delimiter, dirname, join, relative } from 'node:path'
+import { delimiter, dirname, join } from 'node:path'
 import { defineConfig, type Plugin } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { buildFor } from './test/setup/built.js'
-import {
-  currentTier, differsByTier, END_TO_END, filesOf, includes, ROOT, tierOf, TIERS,
-} from './test/setup/tiers.js'
+import { LISTED } from './test/setup/end-to-end.js'
+import { currentTier, isQuick, ROOT, testFiles } from './test/setup/tiers.js'
 
 const tier = currentTier()
-/** Set by .ci/run, which has just run `npm run lint` and `npm test`. */
-const isAfterQuick = process.env['RANKZERO_TESTS_AFTER_QUICK'] === '1'
-const hasRun = (file: string): boolean =>
-  file === 'test/tidy.long.test.ts' || (tierOf(file) === 'quick' && !differsByTier(file))
-const files = filesOf(tier).filter((file) => !isAfterQuick || !hasRun(file))
+const files = testFiles().filter((file) => tier !== 'quick' || isQuick(file))
 
 /** A slow file that started last would leave the other workers idle. */
 class SlowFirst extends BaseSequencer {
   override async sort(specs: TestSpecification[]): Promise<TestSpecification[]> {
     await buildFor(specs.map(({ moduleId }) => moduleId))
-    const folders = [...END_TO_END.keys()]
-    const place = ({ moduleId }: TestSpecification): number => {
-      const file = relative(ROOT, moduleId)
-      const folder = folders.indexOf(file.split('/')[1]!)
-      // A worker is reused only if the next file shares workers too.
-      if (projectOf(file) === 'shared') return 100
-      return (folder < 0 ? folders.length : folder) - 100 * TIERS.indexOf(tierOf(file))
-    }
-    const places = new Map(specs.map((spec) => [spec, place(spec)]))
-    return (await super.sort(specs)).sort((a, b) => places.get(a)! - places.get(b)!)
+    const listed = new Map(LISTED.map(({ file, cpuSeconds }) => [join(ROOT, file), cpuSeconds]))
+    // A worker is reused only if the next file shares workers too.
+    const costOf = ({ project, moduleId }: TestSpecification): number =>
+      project.name === 'shared' ? -1 : listed.get(moduleId) ?? 0
+    return (await super.sort(specs)).sort((a, b) => costOf(b) - costOf(a))
   }
 }
 
@@ -54,24 +44,20 @@ if (pythonDir !== null && shimsAt >= 0 && !path.includes(pythonDir)) {
 
 /** Quick files share their workers, which saves starting one for each. A mocked module needs a new worker. */
 function projectOf(file: string): string {
-  // Framework tests expect no finding, and another file's load would make a rank a straggler.
-  if (file.includes('.alone.') || /^test\/frameworks\/(?!preempted)/.test(file)) return 'alone'
-  // Each of these files runs five jobs at a time.
-  if (file.startsWith('test/gpu/')) return 'gpu'
-  const isShared = tierOf(file) === 'quick' && !readFileSync(join(ROOT, file), 'utf8').includes('vi.mock(')
+  if (file.includes('.alone.')) return 'alone'
+  const isShared = isQuick(file) && !readFileSync(join(ROOT, file), 'utf8').includes('vi.mock(')
   return isShared ? 'shared' : 'isolated'
 }
 
-// Four files at a time: real processes wait more than they work. Every test has directories, ports and hosts
+// More workers than cores, because real processes also wait. Every test has directories, ports and hosts
 // of its own, and none asserts a time that another one's work could stretch.
-const together = { maxWorkers: 4, sequence: { groupOrder: 1 } }
+const together = { maxWorkers: tier === 'quick' ? 3 : 4, sequence: { groupOrder: 1 } }
+// Most code of a quick test runs too briefly to repay its optimization. Later versions of Node lack the flag.
+const execArgv = process.version.startsWith('v20.') ? ['--interrupt-budget=2000000'] : []
 const PROJECTS = {
   isolated: together,
-  shared: { ...together, isolate: false, setupFiles: 'test/setup/shared-worker.ts' },
-  alone: {
-    maxWorkers: 1, sequence: { groupOrder: 2 }, globalSetup: isAfterQuick ? 'test/setup/ahead.ts' : [],
-  },
-  gpu: { maxWorkers: 2, sequence: { groupOrder: 3 } },
+  shared: { ...together, isolate: false, execArgv, setupFiles: 'test/setup/shared-worker.ts' },
+  alone: { maxWorkers: 1, sequence: { groupOrder: 2 } },
 }
 
 const SEEDED = join(ROOT, 'test/setup/fast-check.ts')
@@ -85,7 +71,7 @@ export default defineConfig({
   plugins: [seededProperties],
   test: {
     sequence: { sequencer: SlowFirst },
-    tags: TIERS.slice(1).map((name) => includes(tier, name) ? { name } : { name, skip: true }),
+    setupFiles: ['test/setup/each-file.ts', process.env['RANKZERO_TEST_SETUP'] ?? []].flat(),
     // Limits that only a hang reaches, on a busy machine too. Hooks may install a framework or a server.
     testTimeout: { quick: 60_000, long: 600_000, full: 1_800_000 }[tier],
     hookTimeout: tier === 'quick' ? 60_000 : 1_800_000,

@@ -1,57 +1,20 @@
-import { readFileSync, readdirSync, renameSync, truncateSync, writeFileSync } from 'node:fs'
+import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import fc from 'fast-check'
-import { afterEach, describe, expect, test } from 'vitest'
-import { encodeEntry, Entry, scanEntries, type FactsBody } from '../../lib/agent/spool/core-spool.ts'
-import { Notes } from '../../lib/agent/notes.ts'
+import { describe, expect, test } from 'vitest'
+import { encodeEntry, Entry, scanEntries } from '../../lib/agent/spool/core-spool.ts'
 import type { Shelf } from '../../lib/agent/spool/shelf.ts'
-import { Spool, spooledOrigin } from '../../lib/agent/spool/spool.ts'
+import { spooledOrigin } from '../../lib/agent/spool/spool.ts'
 import { batchFrom, skipUnit, type Unit } from '../../lib/agent/unit.ts'
 import { SPOOL_FILE_BYTES } from '../../lib/base/limits.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { BatchBuilder, decodeBatch } from '../../lib/wire/index.ts'
-import { makePlace, originOf, valueOf, type Place } from './place.ts'
-import { LONG } from '../setup/tier.ts'
+import { originOf } from './place.ts'
+import { batch, facts, filesOf, place, registerHooks, spoolAt } from './spool-kit.ts'
+
+registerHooks()
 
 const A = 'a'.repeat(32)
-const places: Place[] = []
-afterEach(() => places.splice(0).forEach((place) => place.remove()))
-
-function batch(instance: string, first: number, count: number, names = 1): Unit {
-  const builder = new BatchBuilder(instance)
-  builder.reset(first)
-  for (let seq = first; seq < first + count; seq++) {
-    const values = Float64Array.from({ length: names }, (_, i) => valueOf(seq + i))
-    builder.values(seq, 0, seq, NaN, 1000 + seq, values, 0, names)
-  }
-  return { type: 'BATCH', first, last: first + count - 1, body: builder.finish() }
-}
-
-const facts = (seq: number, over: Partial<FactsBody> = {}): FactsBody =>
-  ({ seq, logged: seq, lost: 0, refused: 0, departure: null, at: 1, ...over })
-
-class QuietNotes extends Notes {
-  readonly lines: string[] = []
-  override once(line: string): void { this.lines.push(line) }
-}
-
-function spoolAt(place: Place): { spool: Spool; notes: QuietNotes } {
-  const notes = new QuietNotes()
-  const directories = [join(place.options.dir, '.pending')]
-  const spool = new Spool({ directories, meeting: place.options.meeting, capBytes: 1 << 30, notes })
-  return { notes, spool }
-}
-
-function place(): Place {
-  const made = makePlace()
-  places.push(made)
-  return made
-}
-
-const filesOf = (at: Place): string[] => {
-  const directory = join(at.options.dir, '.pending', at.options.meeting)
-  return readdirSync(directory).sort().map((name) => join(directory, name))
-}
 
 describe('spool entries', () => {
   const bodies = [Uint8Array.of(), Uint8Array.of(1, 2, 3), new Uint8Array(40).fill(0x52)]
@@ -135,36 +98,6 @@ describe('spool', () => {
     recovered.joined('S')
     recovered.acked(10, true)
     expect(read()).toMatchObject({ origin: { run: 'S' }, last: 0, facts: facts(10) })
-  })
-
-  test('a file torn at any length gives a prefix; one flipped byte never gives a wrong point', LONG, () => {
-    const at = place()
-    const origin = originOf(at)
-    const shelf = spoolAt(at).spool.shelf(origin)
-    const units = [batch(origin.instance, 1, 3), batch(origin.instance, 4, 3), batch(origin.instance, 7, 2)]
-    shelf.append(units, facts(8))
-    const [path] = filesOf(at)
-    const whole = readFileSync(path!)
-    const recovered = (): { first: number; body: unknown }[] => {
-      const [found] = spoolAt(at).spool.recover(origin.node)
-      return units.flatMap(({ first }) => {
-        const stored = found?.covering(first)
-        return stored?.first === first ? [{ first, body: found!.load(stored) }] : []
-      })
-    }
-    const right = units.map(({ first, body }) => ({ first, body: Buffer.from(body as Uint8Array) }))
-    for (let length = 0; length < whole.length; length++) {
-      writeFileSync(path!, whole)
-      truncateSync(path!, length)
-      const got = recovered()
-      expect(got).toEqual(right.slice(0, got.length))
-    }
-    for (let i = 0; i < whole.length; i++) {
-      const bytes = Buffer.from(whole)
-      bytes[i]! ^= 1 << (i % 8)
-      writeFileSync(path!, bytes)
-      for (const one of recovered()) expect(right).toContainEqual(one)
-    }
   })
 
   test('damage that comes after the recovery is found when the unit is read', () => {

@@ -1,45 +1,16 @@
 /** Damaged content keeps its size and, like a failing disk's, its modification time. */
-import { execFileSync } from 'node:child_process'
-import { chmodSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, expect, it, vi } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { contentPath, keep, renew } from '../../lib/artifact/index.ts'
 import { layOut } from '../../lib/artifact/lay-out.ts'
-import { Known, storePart } from '../../lib/artifact/part.ts'
 import { useVersion } from '../../lib/artifact/use.ts'
 import { STAMP_FROM_BYTES, STAMP_SETTLED_MS, STAMP_VALID_MS } from '../../lib/artifact/limits.ts'
 import { scratch } from '../journal/helpers.ts'
-import { python } from '../python/kit.ts'
 import { open, said } from './kit.ts'
-import { LONG } from '../setup/tier.ts'
+import { damage, registerHooks } from './damage-kit.ts'
 
-afterEach(() => { vi.useRealTimers() })
-
-function damage(path: string): void {
-  const times = join(scratch(), 'times')
-  execFileSync('touch', ['-r', path, times])
-  chmodSync(path, 0o600)
-  writeFileSync(path, Buffer.alloc(statSync(path).size, '?'))
-  execFileSync('touch', ['-r', times, path])
-}
-
-it.each([10, 1 << 20, STAMP_FROM_BYTES])('logging a %i-byte file again repairs it', LONG, async (size) => {
-  const [parent, path] = [scratch(), join(scratch(), 'model.pt')]
-  const bytes = Buffer.alloc(size, 'w')
-  writeFileSync(path, bytes)
-  const stored = contentPath(parent, keep(parent, path))
-  const known = new Known()
-  const order = { parent, said: { name: 'net', type: 'model', step: 1, call: 0, path }, rank: 0 }
-  const asVersion = () => storePart({ ...order, at: Date.now() }, known, () => {})
-  for (const log of [
-    asVersion, asVersion, () => keep(parent, path), () => keep(parent, bytes),
-    () => python(`from rankzero._media.assets import keep; keep("${parent}", "${path}")`),
-  ]) {
-    damage(stored)
-    await log()
-    expect(readFileSync(stored).equals(bytes)).toBe(true)
-  }
-})
+registerHooks()
 
 it('use refuses damaged content, also of a version that it has laid out before', () => {
   const { dir, registry, file } = open()

@@ -1,4 +1,4 @@
-/** Several processes on one registry, killed at any moment; minutes of it are in kills.full.test.ts. */
+/** Several processes on one registry, killed at any moment; minutes of it are in many-kills.long.test.ts. */
 import { expect, it } from 'vitest'
 import { scratch } from '../journal/helpers.ts'
 import { drill } from './drill.ts'

@@ -102,7 +102,7 @@ function heal({ proxy }: Machine): void {
 
 describe('a run in a bucket', () => {
   it.for(range(sized({ long: 3, full: 40 })).map((n) => SEED + n))(
-    'keeps every confirmed commit, and only its holder changes it (seed %i)',
+    'keeps every confirmed commit, and only its holder changes it, round %$ (seed %i)',
     async (seed, context) => {
       const [site, dice, history] = [siteOf(context), random(seed), randomRun(seed)]
       for (const [name, value] of Object.entries(site.server.env)) vi.stubEnv(name, value)

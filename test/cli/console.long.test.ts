@@ -5,7 +5,6 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { openLedger } from '../../lib/ledger/index.ts'
 import { blockLine, type Block } from '../../lib/launch/core-collapse.ts'
 import { Place, until } from '../scenario/harness.ts'
-import { FULL } from '../setup/tier.ts'
 
 let place: Place
 beforeEach(() => { place = new Place() })
@@ -161,7 +160,7 @@ describe('a run directory', () => {
     expect((await json()).map(({ line, time }) => [line, time])).toEqual([['a', 20], ['b', 20]])
   })
 
-  it('of 300,000 short lines is shown whole, in order, in little memory', FULL, async () => {
+  it('of 300,000 short lines is shown whole, in order, in little memory', async () => {
     mkdirSync(join(dir(), 'console'), { recursive: true })
     writeFileSync(join(dir(), 'endpoint.json'), '{}')
     const lines = Array.from({ length: 300_000 }, (_, i) => blockLine(block(1e12 + (i >> 3), `${i % 1000}`)))

@@ -36,7 +36,7 @@ function stages(next: () => number): Stage[] {
 
 /**
  * Metric values per minute, for client and server. The job logs 300 values per second, twice the default
- * budget's refill rate, so slow restarts would cause downsampling. restart.full.test.ts covers the default
+ * budget's refill rate, so slow restarts would cause downsampling. restart.long.test.ts covers the default
  * budget.
  */
 const METRIC_LIMIT = 1_200_000

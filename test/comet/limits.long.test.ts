@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest'
 import type { View } from './desk.ts'
 import { contentsOf, expectWhole, extremesOf, train, wantedOf } from './kit.ts'
 import { begin, place, server } from './stage.ts'
-import { FULL } from '../setup/tier.ts'
 
 describe('backend comet, more than its server takes', () => {
   it('stays within its budgets, and keeps first, last, lowest and highest of each metric', async () => {
@@ -31,7 +30,7 @@ describe('backend comet, more than its server takes', () => {
     expect((await server.desk.log()).filter(({ status }) => status === 429)).toEqual([])
   })
 
-  it('leaves nothing out in `sync`, which nobody waits for', FULL, async () => {
+  it('leaves nothing out in `sync`, which nobody waits for', async () => {
     await begin()
     const done = await place.run(train(2, '--offline'), { T_METRICS: '10', T_STEPS: '100', T_RATE: '50' })
     expect(done.code, done.stderr).toBe(0)
@@ -42,7 +41,7 @@ describe('backend comet, more than its server takes', () => {
     expect(place.audit()).toMatchObject({ balanced: true, complete: true, backends: [{}, { thinned: 0 }] })
   })
 
-  it('leaves out how ranks differ before any row, within the limits that users have', FULL, async () => {
+  it('leaves out how ranks differ before any row, within the limits that users have', async () => {
     await begin()
     const done = await place.run(train(2, '--exit-timeout', '120'),
       { T_METRICS: '10', T_STEPS: '600', T_RATE: '66' })
@@ -61,7 +60,7 @@ describe('backend comet, more than its server takes', () => {
     expect((await server.desk.log()).filter(({ status }) => status === 429)).toEqual([])
   })
 
-  it('waits while others use up the rate limit, loses nothing, and clears the mark', FULL, async () => {
+  it('waits while others use up the rate limit, loses nothing, and clears the mark', async () => {
     await begin({ budgets: { calls: { max: 8, windowMs: 4000 } }, beatMs: 10_000 })
     const done = await place.run(train(2, '--exit-timeout', '120'), { T_STEPS: '60', T_RATE: '10' })
     expect(done.code, done.stderr).toBe(0)
@@ -70,7 +69,7 @@ describe('backend comet, more than its server takes', () => {
     expect([twice, view.state, view.throttled]).toEqual([0, 'ended', false])
   })
 
-  it('keeps a series below the points that it may have', FULL, async () => {
+  it('keeps a series below the points that it may have', async () => {
     await begin({ pointsMax: 150 }, { RANKZERO_COMET_POINTS: '150' })
     const done = await place.run(train(2, '--exit-timeout', '120'),
       { T_METRICS: '3', T_STEPS: '4000', T_RATE: '2000' })
@@ -89,7 +88,7 @@ describe('backend comet, more than its server takes', () => {
     expect(view.others['rankzero points not sent']).toBe(thinned)
   })
 
-  it('has what agents sample of their nodes', FULL, async () => {
+  it('has what agents sample of their nodes', async () => {
     await begin({}, { RANKZERO_SYSTEM_METRICS: '1s' })
     const done = await place.run(train(2, '--offline'), { T_STEPS: '100', T_RATE: '40' })
     expect(done.code, done.stderr).toBe(0)

@@ -1,42 +1,22 @@
 /** Files, references to keys, and the central document: real files, a real server. */
 import { createHash, generateKeyPairSync, sign } from 'node:crypto'
-import {
-  chmodSync, chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync,
-} from 'node:fs'
+import { chmodSync, mkdirSync, readdirSync, statSync } from 'node:fs'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { currentConfig } from '../../lib/config/central.ts'
 import { KEY_NAMES, keyVariables, resolveKeys } from '../../lib/config/keys.ts'
-import { readConfig } from '../../lib/config/layers.ts'
 import { findSetting } from '../../lib/config/find.ts'
 import type { SettingName } from '../../lib/config/settings.ts'
 import { startProxy } from '../comet/proxy.ts'
-import { LONG } from '../setup/tier.ts'
+import { env, problems, read, registerHooks, root, write } from './config-kit.ts'
+
+registerHooks()
 
 const SECRET = 'canary-4711'
 
-let root: string
-let env: Record<string, string>
-beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'rz-config-'))
-  mkdirSync(join(root, 'home'))
-  env = { HOME: join(root, 'home'), RANKZERO_CONFIG: join(root, 'c.json') }
-})
-afterEach(() => rmSync(root, { recursive: true, force: true }))
-
-function write(name: string, what: unknown, mode = 0o600): string {
-  const path = join(root, name)
-  writeFileSync(path, typeof what === 'string' ? what : JSON.stringify(what), { mode })
-  chmodSync(path, mode)
-  return path
-}
-
-const read = () => readConfig(env, { cwd: root })
 const found = (name: SettingName, { layers } = read()) => findSetting(name, { env, layers, cwd: root })
-const problems = () => read().problems.map(({ code, message, remedy }) => ({ code, message, remedy }))
 
 describe('the configuration file', () => {
   it('comes after the environment and before the default, and says where it is', () => {
@@ -155,17 +135,6 @@ describe('a key', () => {
   it('is taken by a command in a file that others may only read', () => {
     write('c.json', { cometApiKey: { command: ['true'] } }, 0o644)
     expect(problems()).toEqual([])
-  })
-
-  it("is not taken by a command in another user's file, unless that is root", LONG, () => {
-    const path = write('c.json', { cometApiKey: { command: ['true'] } }, 0o644)
-    vi.spyOn(process, 'getuid').mockReturnValue(4242)
-    onTestFinished(() => { vi.restoreAllMocks() })
-    expect(problems()).toEqual([])
-    chownSync(path, 4242, 4242)
-    expect(problems()).toEqual([])
-    chownSync(path, 4243, 4243)
-    expect(problems()).toMatchObject([{ remedy: 'use a file you own' }])
   })
 
   it.each([

@@ -3,14 +3,13 @@ import { describe, expect, test } from 'vitest'
 import type { Outcome } from '../../lib/backend/index.ts'
 import { Outbox, type OutboxEffect, type OutboxEvent } from '../../lib/delivery/core-outbox.ts'
 import {
-  OUTBOX_RETRY_AFTER_MS_MAX, OUTBOX_RETRY_MS_MAX, OUTBOX_RETRY_MS_MIN, OUTBOX_SEND_MS, OUTBOX_THIN_MS,
-  OUTBOX_WINDOW_ROWS,
+  OUTBOX_RETRY_AFTER_MS_MAX, OUTBOX_RETRY_MS_MAX, OUTBOX_RETRY_MS_MIN, OUTBOX_SEND_MS,
 } from '../../lib/delivery/limits.ts'
 import { newStanding } from '../../lib/state/accounting/delivered.ts'
 import {
   CAN, firsts, figuresOf, pack, partOf, play, pointsOf, rowsOf, step, wholeRowsOf, World,
 } from './outbox-world.ts'
-import { LONG, rounds } from '../setup/tier.ts'
+import { rounds } from '../setup/tier.ts'
 
 describe('the outbox, whatever happens', () => {
   const worlds = fc.tuple(fc.nat(40), fc.array(step, { maxLength: 150, size: 'max' }), fc.boolean())
@@ -103,26 +102,6 @@ describe('an outbox whose backend cannot take all', () => {
         ]) expect(Math.max(...some.map(figure))).toBe(Math.max(...all.map(figure)))
       }
     }), { numRuns: rounds(1000) })
-  })
-
-  test.each([2, 3, 4, 5, 6])('takes more than its window holds, a batch on its way (%i)', LONG, (steps) => {
-    const total = 3 * OUTBOX_WINDOW_ROWS
-    const world = new World(total, false, 10)
-    for (let i = 0; i < CAN.rowsMax; i++) world.row()
-    world.pass(OUTBOX_THIN_MS)
-    // Opened, so that it is not down.
-    for (let i = 0; i < steps; i++) world.go('done')
-    for (let turns = 0; world.outbox.next <= total; turns++) {
-      expect(turns).toBeLessThan(10)
-      while (world.outbox.wants && world.outbox.next <= total) world.row()
-      world.pass(1)
-      // What is decided becomes durable, what is called does not answer.
-      world.go('hang')
-    }
-    world.settle()
-    expect(world.standing()).toMatchObject({ settled: total, rejected: 0 })
-    expect(world.standing().delivered + world.standing().thinned).toBe(pointsOf(1, total))
-    expect(firsts(world).flatMap(({ line }) => rowsOf(line)).length).toBeLessThan(100)
   })
 
   test.each([[30, 0], [60, 10], [71, 10], [72, 24], [1000, 24]])(

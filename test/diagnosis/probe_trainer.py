@@ -1,4 +1,4 @@
-"""Two-rank jobs for probe.alone.full.test.ts, one per argument. Each rank prints a line of JSON."""
+"""Two-rank jobs for probe.alone.long.test.ts, one per argument. Each rank prints a line of JSON."""
 
 import contextlib
 import copy

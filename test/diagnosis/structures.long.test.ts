@@ -4,7 +4,6 @@ import { afterEach, beforeEach, expect, it } from 'vitest'
 import { WheelPlace } from '../packages/wheel.ts'
 import { VENV_PYTHON } from '../python/kit.ts'
 import type { Place, Ended } from '../scenario/harness.ts'
-import { itSampled } from '../setup/tier.ts'
 
 let place: Place
 beforeEach(() => {
@@ -20,7 +19,7 @@ for (const [kind, names] of [
   ['nonfinite', ['second_optimizer', 'first_optimizer']],
   ['nonfinite', ['main_parameters']],
 ] as const) {
-  itSampled(names)(`%s: has one ${kind} finding, for rank 1 at step 12`, async (name) => {
+  it.each(names)(`%s: has one ${kind} finding, for rank 1 at step 12`, async (name) => {
     const { stderr } = await run(name)
     expect(place.status().findings, stderr).toMatchObject([{ kind, ranks: [1], step: 12 }])
   })

@@ -1,56 +1,22 @@
 /** Copying a parent's history, over ledgers as runs leave them. */
-import fc from 'fast-check'
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { copyHistory } from '../../lib/fork/index.ts'
-import { FORK_CHUNK_RECORDS } from '../../lib/fork/limits.ts'
 import { openLedger, type EntryDraft, type Ledger } from '../../lib/ledger/index.ts'
 import { audit } from '../../lib/query/status/audit.ts'
 import { objectsOf } from '../../lib/query/tables/core-table.ts'
 import { histogramsOf } from '../../lib/query/counts.ts'
 import { rowTables } from '../../lib/query/tables/tables.ts'
 import { histogramOf } from '../../lib/record/histogram.ts'
-import { Kind, type Origin } from '../../lib/record/index.ts'
+import { Kind } from '../../lib/record/index.ts'
 import { launchViews } from '../../lib/state/membership/launch-views.ts'
-import { Desk, MemoryLedger } from '../state/desk.ts'
-import { briefsOf, Job, SEED } from '../state/history-model.ts'
+import type { Desk } from '../state/desk.ts'
+import { Job } from '../state/history-model.ts'
 import { deliver, finalRows, newDesk } from '../state/resume-desk.ts'
-import { originOf, Sender } from '../state/sender.ts'
-import { LONG } from '../setup/tier.ts'
+import { dir, fork, registerHooks, sender, writeParent } from './copy-kit.ts'
 
-let dir: string
-beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), 'rz-fork-'))
-})
-afterEach(() => {
-  rmSync(dir, { recursive: true })
-})
-
-let instances = 0
-const sender = (rank: number, more: Partial<Origin> = {}): Sender =>
-  new Sender(originOf(`${++instances}`.padStart(32, '0'), rank, { worldSize: 1, ...more }))
-
-function writeParent(...launches: Sender[][]): MemoryLedger {
-  const desk = new Desk()
-  for (const launch of launches) {
-    for (const one of launch) desk.join(one)
-    for (const one of launch) desk.take(one).end(one)
-    desk.drain()
-  }
-  const ledger = openLedger(join(dir, 'ledger.sqlite'))
-  ledger.append(desk.ledger.list)
-  ledger.close()
-  return desk.ledger
-}
-
-async function fork(step: number, desk = new Desk()): Promise<Desk> {
-  const commit = async (drafts: readonly EntryDraft[]): Promise<void> => desk.commit(drafts)
-  const target = { run: 'fork', dir, state: desk.state, clock: () => desk.now, commit }
-  await copyHistory(target, { from: dir, step })
-  return desk
-}
+registerHooks()
 
 const rowsOf = (ledger: Ledger, metric?: string): Record<string, unknown>[] =>
   [...rowTables(ledger, { metric })]
@@ -105,34 +71,6 @@ it('cuts epochs and tokens at the moment of the fork step', async () => {
   expect([stepsOf(ledger, 'loss').at(-1), stepsOf(ledger, 'speed').at(-1)]).toEqual([29, 30_000])
 })
 
-it('continues a copy that was interrupted after any entry', LONG, async () => {
-  const ranks = [0, 1].map((rank) => sender(rank, { worldSize: 2 }))
-  const steps = FORK_CHUNK_RECORDS / 2 + 10
-  for (let step = 0; step < steps; step++) for (const one of ranks) one.log({ loss: step }, step)
-  writeParent(ranks)
-  const { ledger: whole } = await fork(steps)
-  const shapeOf = (ledger: Ledger): unknown[] => {
-    const {
-      problems,
-      backends: [local],
-    } = audit(ledger)
-    return [problems, local!.delivered, local!.superseded, local!.pending]
-  }
-  expect(whole.list.filter(({ type }) => type === 'batch')).toHaveLength(3)
-  for (let kept = 1; kept < whole.list.length; kept++) {
-    const part = new MemoryLedger()
-    part.append(whole.list.slice(0, kept))
-    const { state } = await fork(steps, new Desk(part))
-    expect([state.fork?.state, ...shapeOf(part)], `${kept} entries`).toEqual([
-      'complete',
-      [],
-      2 * steps,
-      0,
-      0,
-    ])
-  }
-})
-
 describe('a job with several axes', () => {
   let forks = 0
   /** Forks the run of `parent` in a directory of its own. */
@@ -148,35 +86,6 @@ describe('a job with several axes', () => {
     await copyHistory(target, { from, step, ...(at && { at }) })
     return desk
   }
-
-  const generation = fc.record({
-    size: fc.integer({ min: 1, max: 3 }),
-    checkpoint: fc.nat(99),
-    by: fc.constantFrom('state', 'step'),
-    how: fc.constantFrom('fork', 'rewind'),
-    steps: fc.integer({ min: 2, max: 12 }),
-  })
-
-  it('has what was logged at the checkpoint, through forks of forks and rewinds in them', LONG, async () => {
-    const property = fc.asyncProperty(fc.array(generation, { minLength: 1, maxLength: 4 }), async (all) => {
-      let job = new Job(2).train(20)
-      let checkpoints = [job.save(), job.train(9).save(true)]
-      let desk = deliver(newDesk(), job.train(5).ranks)
-      for (const { size, checkpoint, by, how, steps } of all) {
-        const at = checkpoint % checkpoints.length
-        const loaded = checkpoints[at]!
-        const state = by === 'state' ? loaded.states[checkpoint % loaded.states.length] : undefined
-        job = new Job(size).goTo(loaded)
-        if (how === 'fork') desk = await forkOf(desk, loaded.step, state)
-        else if (state === undefined) job.at(job.ranks[0]!).resume(loaded.step - 1)
-        else job.load(loaded, () => state)
-        checkpoints = [...checkpoints.slice(0, at + 1), job.train(steps).save()]
-        deliver(desk, job.train(3).ranks)
-      }
-      expect(finalRows(desk)).toEqual(briefsOf(job.table))
-    })
-    await fc.assert(property, { numRuns: 60, seed: SEED })
-  })
 
   it('does not take a state from beyond the fork for its own', async () => {
     const job = new Job(1).train(20)

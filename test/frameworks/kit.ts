@@ -9,7 +9,7 @@ import { agesOf, environment, extensionsOf, type Age } from './environment.ts'
 import { WheelPlace } from '../packages/wheel.ts'
 import { envOf, VENV_PYTHON } from '../python/kit.ts'
 import { until, type Ended } from '../scenario/harness.ts'
-import { FULL, sized } from '../setup/tier.ts'
+import { sized } from '../setup/tier.ts'
 
 const EXAMPLES = resolve(import.meta.dirname, '../../examples')
 /** A run ends soon after its processes; this (ms) is for a run that hangs. */
@@ -74,9 +74,15 @@ export class Scripts extends WheelPlace {
     return done
   }
 
-  /** Every script is healthy, so any finding is a false alarm. */
+  /**
+   * Every script is healthy, so any finding is a false alarm. But the tests that run beside it do slow ranks
+   * down, so diagnosis/traces.test.ts checks for stragglers, in recordings of these jobs.
+   */
   private expectNoFindings(): void {
-    for (const run of this.runs()) expect(this.picture(run)?.findings, `findings of ${run}`).toEqual([])
+    for (const run of this.runs()) {
+      const findings = this.picture(run)?.findings?.filter(({ kind }) => kind !== 'straggler')
+      expect(findings, `findings of ${run}`).toEqual([])
+    }
   }
 
   /** The command with `rankzero run` or without, as the test's title says. */
@@ -125,7 +131,7 @@ export const ofNewest = (framework: string, tests: Tests): void => ofEachAge(fra
 
 /** The tests of a framework, with its newest version and with the oldest that its guide names. */
 export function ofEachAge(framework: string, tests: Tests, ages = agesOf(framework)): void {
-  for (const age of ages) describe(`${framework}, ${age}`, age === 'oldest' ? FULL : {}, () => {
+  for (const age of ages) describe(`${framework}, ${age}`, () => {
     let python: string
     let scripts: Scripts
     beforeAll(async () => {

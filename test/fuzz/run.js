@@ -9,6 +9,6 @@ const env = {
   ...process.env, RANKZERO_FUZZ_SECONDS: values.seconds, RANKZERO_FUZZ_TARGETS: positionals.join(' '),
   ...values.seed === undefined ? {} : { RANKZERO_FUZZ_SEED: values.seed },
 }
-const words = ['vitest', 'run', 'test/fuzz/fuzz.test.ts', '-t', 'seed']
+const words = ['vitest', 'run', 'test/fuzz/fuzz.long.test.ts', '-t', 'seed']
 const done = spawnSync('npx', words, { env, stdio: 'inherit' })
 process.exit(done.status ?? 1)

@@ -11,7 +11,6 @@ import { type Place, until, type Started } from '../scenario/harness.ts'
 import { exclusive } from '../setup/exclusive.ts'
 import { CACHE } from '../setup/stamps.js'
 import { keyOf } from '../setup/steps.js'
-import { FULL } from '../setup/tier.ts'
 import { buildSimulator, SOURCES } from './build.js'
 
 const HERE = import.meta.dirname
@@ -52,14 +51,14 @@ export const EARLIER_BACKEND: Backend = {
 }
 const CUDA_12: Backend = { python: () => environment('torch', 'oldest'), env: { CUDASIM_PROXY: '1' } }
 
-/** CI has the default backend, and the full tier all three. The jobs mostly sleep, so they run together. */
+/** The jobs mostly sleep, so they run together. */
 export function onEachBackend(tests: (backend: Backend) => void): void {
   describe.for([
-    ['nccl2', DEFAULT_BACKEND, {}],
-    ['ProcessGroupNCCL', EARLIER_BACKEND, FULL],
-    ['PyTorch 2.5 for CUDA 12', CUDA_12, FULL],
-  ] as const)('%s', ([, backend, tier]) => {
-    describe('jobs', { ...tier, concurrent: true }, () => {
+    ['nccl2', DEFAULT_BACKEND],
+    ['ProcessGroupNCCL', EARLIER_BACKEND],
+    ['PyTorch 2.5 for CUDA 12', CUDA_12],
+  ] as const)('%s', ([, backend]) => {
+    describe('jobs', { concurrent: true }, () => {
       tests(backend)
     })
   })

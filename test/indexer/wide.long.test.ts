@@ -18,7 +18,6 @@ import { historyOf } from '../../lib/query/history.ts'
 import { rows } from '../../lib/query/tables/export-rows.ts'
 import { Desk } from '../state/desk.ts'
 import { launchOf } from '../state/resume-desk.ts'
-import { FULL } from '../setup/tier.ts'
 import { indexInPasses, ledgerWith } from './indexed.ts'
 
 const [NAMES, STEPS, PASS] = [2 * PASS_METRICS, 12, 6]
@@ -77,7 +76,7 @@ test('a pass and its segment grow with the processes', async () => {
   expect(firstSegmentEnd(ledger)).toBe(2 * size)
 })
 
-test('an aggregator waits for a pass of the grown size', FULL, async () => {
+test('an aggregator waits for a pass of the grown size', async () => {
   const ledger = open(WIDE)
   await indexInPasses(ledger, PASS, { upTo: 2 * PASS })
   const size = { entries: PASS, bytes: Infinity }

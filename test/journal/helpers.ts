@@ -1,27 +1,21 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync } from 'node:fs'
 import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach } from 'vitest'
 import {
   createJournal, newInstanceId, procStart, type Hole, type JournalReader,
 } from '../../lib/journal/index.ts'
 import { pidNamespace } from '../../lib/journal/process.ts'
 import type { JournalOptions, JournalWriter } from '../../lib/journal/types.ts'
 import { Kind, type Origin, type RecordSink } from '../../lib/record/index.ts'
+import { scratchDirectories } from '../setup/scratch.ts'
 
 /** Chosen by whoever runs the tests: there is no ring then. */
 export const TWIN_CHOSEN = process.env['RANKZERO_NATIVE'] === '0'
 
-const made: string[] = []
-
-afterEach(() => {
-  for (const path of made.splice(0)) rmSync(path, { recursive: true, force: true })
-})
-
 /** A scratch directory, in shared memory (where rings may be) or on disk; removed after the test. */
 export function scratch(where: 'shm' | 'disk' = 'shm'): string {
   const path = mkdtempSync(join(where === 'shm' ? '/dev/shm' : tmpdir(), 'rz-test-'))
-  made.push(path)
+  scratchDirectories.push(path)
   return path
 }
 

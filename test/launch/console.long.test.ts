@@ -7,7 +7,6 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { parseBlock } from '../../lib/launch/core-collapse.ts'
 import { CONSOLE_DRAIN_MS } from '../../lib/launch/limits.ts'
 import { CLI, kill, Place, sleep, until, type Ended } from '../scenario/harness.ts'
-import { FULL } from '../setup/tier.ts'
 
 const FAKE = JSON.stringify([process.execPath, join(import.meta.dirname, 'fake-cli.js')])
 let place: Place
@@ -285,7 +284,7 @@ for (let i = 0; i < Number(process.env.CHUNKS); i++) {
 }
 process.stdout.write('end\\n')`
 
-  it('50 MB of four ranks come through whole, in bounded memory', FULL, async () => {
+  it('50 MB of four ranks come through whole, in bounded memory', async () => {
     writeFileSync(join(place.root, 'package.json'), '{"type":"module"}')
     const worker = program('worker.js', WRITE)
     mkdirSync(place.dir, { recursive: true })

@@ -1,21 +1,12 @@
 /** What is wrong with COMMAND, by its cause. */
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, afterEach, beforeEach, describe, expect, it, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { whyNotRunnable, whyNotStarted } from '../../lib/launch/runnable.ts'
 import { Place } from '../scenario/harness.ts'
-import { LONG } from '../setup/tier.ts'
+import { file, place, registerHooks } from './runnable-kit.ts'
 
-const place = mkdtempSync(join(tmpdir(), 'rz-command-'))
-const file = (name: string, text: string | Buffer, mode = 0o755): string => {
-  writeFileSync(join(place, name), text, { mode })
-  return join(place, name)
-}
-file('plain', 'text', 0o644)
-file('tool', '#!/bin/sh\n')
-afterAll(() => rmSync(place, { recursive: true }))
+registerHooks()
 
 const PATH = `${place}:/usr/bin:/bin`
 
@@ -85,20 +76,6 @@ describe('what the system refuses', () => {
   let room: Place
   beforeEach(() => { room = new Place() })
   afterEach(() => room.dispose())
-
-  it('has its cause, its remedy and the status of a shell', LONG, async () => {
-    // A program for another machine, whose loader is not here.
-    const program = Buffer.from(spawnSync('cat', [process.execPath], { maxBuffer: 2 ** 30 }).stdout)
-    const loader = program.indexOf('/lib64/ld-linux')
-    const name = loader < 0 ? program.indexOf('/lib/ld-linux') : loader
-    program.write('/none/', name)
-    mkdirSync(join(room.root, 'bin'))
-    writeFileSync(join(room.root, 'bin', 'foreign'), program, { mode: 0o755 })
-    const done = await room.run(['run', '--', './bin/foreign'])
-    expect(done.code).toBe(127)
-    expect(done.stderr).toMatch(/^rankzero: COMMAND \.\/bin\/foreign cannot be started: its dynamic loader /m)
-    expect(done.stderr).toMatch(/^rankzero: to do: check it with ldd/m)
-  })
 
   test.each([['E2BIG', 126], ['EAGAIN', 126], ['ENOENT', 127], ['EWHATEVER', 126]])('%s', (code, exit) => {
     const error = whyNotStarted(['tool'], { PATH }, Object.assign(new Error(`spawn ${code}`), { code }))

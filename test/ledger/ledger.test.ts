@@ -1,54 +1,20 @@
-import { spawnSync } from 'node:child_process'
-import {
-  cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { openLedger, type Entry, type EntryDraft } from '../../lib/ledger/ledger.ts'
+import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, it, vi } from 'vitest'
+import { openLedger, type EntryDraft } from '../../lib/ledger/ledger.ts'
 import { openSqlite, type Statement } from '../../lib/ledger/sqlite.ts'
 import { LEDGER_READ_ENTRIES } from '../../lib/ledger/limits.ts'
-import { Child, DIST, nodeChild } from './processes.ts'
-import { LONG } from '../setup/tier.ts'
+import { Child, DIST } from './processes.ts'
+import { child, dir, path, registerHooks } from './ledger-kit.ts'
+
+registerHooks()
 
 const INSTANCE = 'ab'.repeat(16)
-let dir: string
-let path: string
-
-beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), 'rz-ledger-'))
-  path = join(dir, 'ledger.sqlite')
-})
-afterEach(() => rmSync(dir, { recursive: true }))
 
 const batch = (seq: number, data: Uint8Array): EntryDraft =>
   ({ type: 'batch', at: 179e10 + seq % 1000, instance: INSTANCE, firstSeq: seq, lastSeq: seq, data })
 const note = (kind: string, body: unknown): EntryDraft =>
   ({ type: 'note', at: 1_790_000_000_000.25, kind, body })
-
-interface Filled {
-  first: Record<string, unknown>
-  again: Record<string, unknown>
-  after: number
-  seen: number
-}
-
-interface Read {
-  last?: number
-  code?: string
-  message?: string
-  remedy?: string
-}
-
-const child = resolve(import.meta.dirname, 'child', 'ledger.mjs')
-
-/** Runs a shell script as root of its own mount namespace. */
-function inNamespace(script: string): string {
-  const args = [dir, process.execPath, child, DIST, path]
-  const ran = spawnSync('unshare', ['-m', 'sh', '-ec', script, 'sh', ...args])
-  expect(ran.stderr.toString()).toBe('')
-  return ran.stdout.toString()
-}
 
 describe('one process', () => {
   it('gives batches and notes back in the order of their appends', () => {
@@ -205,77 +171,6 @@ describe('one process', () => {
 })
 
 describe('real processes', () => {
-  it('keeps every acknowledged append, and none in part, when the writer is killed', LONG, async () => {
-    for (let round = 0; round < 10; round++) {
-      const file = join(dir, `killed-${round}.sqlite`)
-      const writer = nodeChild('ledger.mjs', 'append', file)
-      let acked = 0
-      for (let i = 0; i <= 3 * round; i++) acked = (await writer.next<{ pos: number }>())!.pos
-      await writer.kill()
-      acked = (await writer.rest<{ pos: number }>()).at(-1)?.pos ?? acked
-      const ledger = openLedger(file)
-      const entries = [...ledger.entries()]
-      ledger.close()
-      expect(entries.length).toBeGreaterThanOrEqual(acked)
-      expect(entries.length % 9).toBe(0)
-      expect(entries.every(isWhole)).toBe(true)
-    }
-  })
-
-  it('can be read while another process writes it, and after that one was killed', LONG, async () => {
-    const writer = nodeChild('ledger.mjs', 'append', path)
-    for (let i = 0; i < 5; i++) {
-      const { pos } = (await writer.next<{ pos: number }>())!
-      const reader = openLedger(path, { readonly: true })
-      const entries = [...reader.entries()]
-      expect(entries.length).toBeGreaterThanOrEqual(pos)
-      expect(entries.length % 9).toBe(0)
-      reader.close()
-    }
-    await writer.kill()
-    const reader = openLedger(path, { readonly: true })
-    expect([...reader.entries()].length).toBeGreaterThanOrEqual(45)
-    reader.close()
-  })
-
-  it('can be read on a read-only file system, closed or left by a killed writer', LONG, async () => {
-    const writer = nodeChild('ledger.mjs', 'append', path)
-    await writer.next()
-    await writer.kill()
-    const script = 'mount --bind "$1" "$1"; mount -o remount,ro,bind "$1"; "$2" "$3" "$4" read "$5"'
-    const left = inNamespace(script)
-    expect((JSON.parse(left) as Read).last).toBeGreaterThanOrEqual(9)
-    openLedger(path).close()
-    expect(readdirSync(dir)).toEqual(['ledger.sqlite'])
-    expect((JSON.parse(inNamespace(script)) as Read).last).toBeGreaterThanOrEqual(9)
-  })
-
-  it('can be read on a read-only file system without the index of its WAL', LONG, async () => {
-    const writer = nodeChild('ledger.mjs', 'append', path)
-    await writer.next()
-    await writer.kill()
-    const all = join(dir, 'all')
-    mkdirSync(all)
-    for (const end of ['', '-wal']) cpSync(`${path}${end}`, join(all, `ledger.sqlite${end}`))
-    path = join(all, 'ledger.sqlite')
-    const script = 'd=$1/all; mount --bind "$d" "$d"; mount -o remount,ro,bind "$d"; "$2" "$3" "$4" read "$5"'
-    expect((JSON.parse(inNamespace(script)) as Read).last).toBeGreaterThanOrEqual(9)
-  })
-
-  it('names path and ENOSPC on a full disk, keeps what it acknowledged, and goes on with room', LONG, () => {
-    const said = inNamespace('mount -t tmpfs -o size=6m tmpfs "$1"; "$2" "$3" "$4" full "$5"')
-    const { first, again, after, seen } = JSON.parse(said) as Filled
-    for (const failed of [first, again]) {
-      expect(failed).toMatchObject({
-        code: 'LEDGER', detail: { path, errno: 'ENOSPC' },
-        message: expect.stringContaining(`${path}: ENOSPC`),
-        remedy: expect.stringContaining(`free space on the file system of ${dir}`),
-      })
-    }
-    expect(after).toBe(again['pos'] as number + 9)
-    expect(seen).toBe(after)
-  })
-
   it('has no WAL on a network file system, and readers all the same', async () => {
     const ledger = openLedger(path, { network: true })
     ledger.append([batch(1, new Uint8Array(10))])
@@ -287,10 +182,3 @@ describe('real processes', () => {
     expect(await after.next()).toEqual({ last: 1 })
   }, 30_000)
 })
-
-/** The child fills each blob with its position and ends each group with a note of the group's first. */
-function isWhole(entry: Entry): boolean {
-  if (entry.type === 'note') return (entry.body as { from: number }).from === entry.pos - 8
-  const { pos, firstSeq, data } = entry
-  return firstSeq === pos && data.length === 20_000 && data.every((byte) => byte === pos % 251)
-}

@@ -1,41 +1,11 @@
-import {
-  existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { isHeld, tryLock } from '../../lib/ledger/lockdb.ts'
-import { nodeChild, type Child } from './processes.ts'
-import { LONG } from '../setup/tier.ts'
+import type { Child } from './processes.ts'
+import { dir, path, registerHooks, start, type Tried } from './lockdb-kit.ts'
 
-interface Tried {
-  held: boolean
-  term: number | null
-  state: Record<string, string> | null
-}
-
-let dir: string
-let path: string
-const children: Child[] = []
-
-beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), 'rz-lock-'))
-  path = join(dir, 'x.lock')
-})
-afterEach(async () => {
-  for (const child of children.splice(0)) {
-    child.process.kill('SIGCONT')
-    await child.kill()
-  }
-  rmSync(dir, { recursive: true })
-})
-
-async function start(n: number): Promise<Child[]> {
-  const started = Array.from({ length: n }, () => nodeChild('lock.mjs', path))
-  children.push(...started)
-  for (const child of started) await child.next()
-  return started
-}
+registerHooks()
 
 describe('in one process', () => {
   it('a held lock cannot be taken a second time, and can after its release', () => {
@@ -152,16 +122,6 @@ describe('between processes', () => {
     expect((await other.ask<Tried>('try')).held).toBe(true)
   })
 
-  it('goes to exactly one of those that try at the same moment', LONG, async () => {
-    const all = await start(6)
-    for (let round = 0; round < 40; round++) {
-      const answers = await Promise.all(all.map((child) => child.ask<Tried>('try')))
-      expect(answers.filter((answer) => answer.held)).toHaveLength(1)
-      const holder = all[answers.findIndex((answer) => answer.held)]!
-      await holder.ask(round % 2 === 0 ? 'release' : 'unlink')
-    }
-  })
-
   it('stays with a holder that is stopped', async () => {
     const [a, b] = await start(2) as [Child, Child]
     await a.ask('try')
@@ -170,25 +130,6 @@ describe('between processes', () => {
     a.process.kill('SIGCONT')
     await a.ask('release')
     expect((await b.ask<Tried>('try')).held).toBe(true)
-  })
-
-  it('has a term that never falls, whenever its holders are killed', LONG, async () => {
-    let last = 0
-    for (let round = 0; round < 12; round++) {
-      const [child] = await start(1) as [Child]
-      const tried = await child.ask<Tried>('try')
-      expect(tried.held).toBe(true)
-      expect(tried.term).toBeGreaterThanOrEqual(last)
-      last = tried.term!
-      child.process.stdin!.write('spin\n')
-      for (let i = 0; i < 1 + round; i++) {
-        const { term } = await child.next<{ term: number }>() as { term: number }
-        expect(term).toBe(last + 1)
-        last = term
-      }
-      await child.kill()
-      last = (await child.rest<{ term: number }>()).at(-1)?.term ?? last
-    }
   })
 
   it('has one holder at a time though every release unlinks the file', async () => {

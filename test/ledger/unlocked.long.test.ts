@@ -8,7 +8,6 @@ import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { openLedger, type EntryDraft, type Ledger } from '../../lib/ledger/index.ts'
 import { openSqlite } from '../../lib/ledger/sqlite.ts'
-import { describeSampled } from '../setup/tier.ts'
 import { nodeChild, type Child } from './processes.ts'
 
 const INSTANCE = 'ab'.repeat(16)
@@ -53,7 +52,7 @@ function read<T>(look: (ledger: Ledger) => T): T {
 }
 const lastOf = (ledger: Ledger): number => [...ledger.entries()].at(-1)?.pos ?? 0
 
-describeSampled(['network', 'local'])('while another process writes on a %s disk', (disk) => {
+describe.each(['network', 'local'])('while another process writes on a %s disk', (disk) => {
   const writer = (): Child => start('append', path, disk, 'paced')
 
   it('sees whole appends only, and all that were acknowledged before', async () => {

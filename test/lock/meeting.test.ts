@@ -1,27 +1,15 @@
 /** The files beside the locks: what is read of them after a crash, and by whom they may have been written. */
-import {
-  chownSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import {
   meetingPath, meetingSecretPath, readBegun, readMeeting, removeMeeting, writeBegun, writeMeeting,
 } from '../../lib/lock/index.ts'
 import { findMeeting } from '../../lib/lock/meeting.ts'
-import type { Endpoint } from '../../lib/record/run-status.ts'
 import { ensureKeys } from '../../lib/transport/index.ts'
-import { LONG } from '../setup/tier.ts'
+import { dir, endpoint, MEETING, registerHooks } from './meeting-kit.ts'
 
-const MEETING = 'ab'.repeat(16)
-const endpoint: Endpoint = {
-  meeting: MEETING, run: '20260101-000000.000-abcdef', dir: '/runs/ü', host: '127.0.0.1', hostname: 'h',
-  port: 40_000, pid: 77, procStart: 5, term: 3, ledger: 'cd'.repeat(16), key: 'k', state: 'live',
-}
-
-let dir: string
-beforeEach(() => { dir = mkdtempSync(join(tmpdir(), 'rz-meet-')) })
-afterEach(() => rmSync(dir, { recursive: true }))
+registerHooks()
 
 describe('the file of a meeting', () => {
   it('is read as it was written, by its owner alone', () => {
@@ -33,12 +21,6 @@ describe('the file of a meeting', () => {
     writeFileSync(target, readFileSync(path))
     rmSync(path)
     symlinkSync(target, path)
-    expect(readMeeting(dir, MEETING)).toBeNull()
-  })
-
-  it('is ignored if another user owns it', LONG, () => {
-    writeMeeting(dir, endpoint)
-    chownSync(meetingPath(dir, MEETING), 65_534, 65_534)
     expect(readMeeting(dir, MEETING)).toBeNull()
   })
 

@@ -4,7 +4,6 @@ import { REENTRANT_MAX } from '../../lib/logger/limits.ts'
 import { Recorder } from '../../lib/logger/recorder.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { FakeJournal } from './fake-journal.ts'
-import { LONG } from '../setup/tier.ts'
 
 let journal: FakeJournal
 let recorder: Recorder
@@ -276,7 +275,7 @@ describe('params, text, define, resume', () => {
     ])
   })
 
-  it('cut a text over a record at a whole character, and mark it', LONG, () => {
+  it('cut a text over a record at a whole character, and mark it', () => {
     for (const part of ['x', '💥', '\u0001', 'ä']) recorder.text(part.repeat(10_000_000 / part.length))
     for (const { body } of journal.payloads) {
       expect(body.cut).toBe(true)

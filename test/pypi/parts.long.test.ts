@@ -1,4 +1,4 @@
-/** The small parts of what pip installs; installed.full.test.ts has the whole. */
+/** The small parts of what pip installs; installed.long.test.ts has the whole. */
 import { spawnSync } from 'node:child_process'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,13 +1,12 @@
 /** run.histogram and run.confusion: the same bins as in Node, on the whole road, and merged over ranks. */
 import fc from 'fast-check'
 import { afterAll, describe, expect, it } from 'vitest'
-import { read } from '../../lib/read.ts'
 import { histogramOf, histogramOfBins, type Histogram } from '../../lib/record/histogram.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { binsOf, MIXED } from '../record/numbers.ts'
-import { Place } from '../scenario/harness.ts'
-import { envOf, leave, PYTHON, python, script } from './kit.ts'
-import { LONG, rounds } from '../setup/tier.ts'
+import type { Place } from '../scenario/harness.ts'
+import { leave, python } from './kit.ts'
+import { rounds } from '../setup/tier.ts'
 
 const places: Place[] = []
 afterAll(() => places.forEach((place) => place.dispose()))
@@ -114,49 +113,4 @@ run.histogram("late", [1])
       'the run has already ended',
     ].map((text) => expect.stringContaining(text) as string))
   })
-})
-
-it('those of all ranks are one per step, and are read back', LONG, async () => {
-  const place = new Place()
-  places.push(place)
-  const trainer = script(place, `
-import rankzero
-run = rankzero.init()
-for step in range(3):
-    run.log({"loss": step}, step=step)
-    run.histogram("grads/0", [run.rank + i / 64 for i in range(64)])
-    run.confusion("val", ["cat", "dog"], ["cat", "cat" if run.rank else "dog"], step=step)
-run.histogram("grads/0", [run.rank], step=1)
-`)
-  const done = await place.run(['run', '--nproc', '2', '--', PYTHON, trainer], envOf(place))
-  expect(done.code, done.stderr).toBe(0)
-  const asked = await place.run([PYTHON, script(place, `
-import json, rankzero
-run = rankzero.read()
-last = run.confusions()[-1]
-print(json.dumps([run.histograms("grads/*"), last, last.matrix]))
-print(run.histograms("grad/0"))
-`, 'ask.py')], envOf(place))
-  const [told, none] = asked.stdout.trimEnd().split('\n')
-  const [histograms, last, matrix] = JSON.parse(told!) as [unknown[][], unknown[], number[][]]
-  const whole = [0, 1].flatMap((rank) => Array.from({ length: 64 }, (_, i) => rank + i / 64))
-  const { counts, nan, inf, min, max, sum, squares } = histogramOf(whole)
-  const edges = Array.from({ length: 129 }, (_, i) => i / 64)
-  const first = ['grads/0', 0, [0, 1], counts, edges, nan, inf, min, max, sum, squares]
-  expect(histograms).toEqual([first, expect.anything(), first.with(1, 2)])
-  expect(histograms[1]!.slice(7)).toEqual([0, 1, 1, 1])
-  expect(last).toEqual(['val', 2, [0, 1], ['cat', 'dog'], [0, 0, 2, 1, 0, 1, 1, 1, 1]])
-  expect(matrix).toEqual([[2, 0], [1, 1]])
-  expect([none, asked.stderr]).toEqual([
-    '[]', expect.stringContaining("no histogram matches 'grad/0': did you mean 'grads/0'?"),
-  ])
-
-  const run = read('latest', { dir: place.dir })
-  expect(run.status.counts).toEqual([
-    { type: 'histogram', name: 'grads/0', step: 2 }, { type: 'confusion', name: 'val', step: 2 },
-  ])
-  expect([...run.histograms('grads/0')][0]).toEqual({
-    name: 'grads/0', step: 0, ranks: [0, 1], counts, edges, nan, inf, min, max, sum, squares,
-  })
-  expect([...run.confusions()].map(({ matrix }) => matrix)).toEqual([matrix, matrix, matrix])
 })

@@ -1,4 +1,4 @@
-"""Two ranks give DTensors and precomputed histograms to the run and to the drop-ins (media.lab.test.ts)."""
+"""Two ranks give DTensors and precomputed histograms to the run and to the drop-ins (media.long.test.ts)."""
 
 import rankzero
 import torch

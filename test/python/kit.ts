@@ -9,7 +9,6 @@ import { Kind, type Bodies, type Origin } from '../../lib/record/index.ts'
 import { Collector, readAll, scratch, type Taken } from '../journal/helpers.ts'
 import type { Place } from '../scenario/harness.ts'
 import { pythonOf, SUPPORTED } from '../setup/pythons.js'
-import { FULL, LONG } from '../setup/tier.ts'
 
 export const CLIENT = resolve(import.meta.dirname, '../../lib/python')
 /** Standard library only. */
@@ -17,13 +16,10 @@ export const PYTHON = '/usr/bin/python3'
 /** With torch and NumPy; made by test/setup. */
 export const VENV_PYTHON = resolve(import.meta.dirname, '../../.cache/venv/bin/python')
 
-/** Defines a test for the system's Python and for each of `versions`. CI runs the first and last of those. */
+/** Defines a test for the system's Python and for each of `versions`. */
 export function itInEachPython(name: string, test: (program: string) => unknown, versions = SUPPORTED): void {
   it(name, () => test(PYTHON))
-  for (const version of versions) {
-    const tier = version === versions[0] || version === versions.at(-1) ? LONG : FULL
-    it(`${name} (Python ${version})`, tier, () => test(pythonOf(version)))
-  }
+  for (const version of versions) it(`${name} (Python ${version})`, () => test(pythonOf(version)))
 }
 
 /** Variables with which a Python of a place finds the client and the command line. */

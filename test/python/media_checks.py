@@ -1,6 +1,6 @@
 """Checks of tables, images and histograms with real NumPy, PyTorch, pandas and polars values.
 
-media.lab.test.ts runs this file. Pillow decodes the images.
+media.long.test.ts runs this file. Pillow decodes the images.
 """
 
 import dataclasses

@@ -1,29 +1,16 @@
 /** When merged histograms and matrices go to backends: whole, once, and the same after a restart. */
 import { describe, expect, it } from 'vitest'
 import type { StreamCounts } from '../../lib/backend/index.ts'
-import { COUNTS_OPEN_CHARS_MAX } from '../../lib/artifact/limits.ts'
 import { JOIN_TIMEOUT_MS } from '../../lib/base/limits.ts'
 import { readCounts } from '../../lib/query/streams/counts-stream.ts'
 import { histogramOf } from '../../lib/record/histogram.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { Desk } from '../state/desk.ts'
 import { originOf, Sender } from '../state/sender.ts'
-import { LONG } from '../setup/tier.ts'
-
-const rank = (number: number, more = {}): Sender => new Sender(originOf(`${number}`.repeat(32), number, more))
+import { rank, take } from './counts-stream-kit.ts'
 
 function says(sender: Sender, step: number, name = 'w'): Sender {
   return sender.say(Kind.counts, { name, step, histogram: histogramOf([10 ** sender.origin.rank]) })
-}
-
-/** All that the stream gives until it has read everything. */
-function take(stream: Generator<StreamCounts | 'busy' | 'idle'>): StreamCounts[] {
-  const taken: StreamCounts[] = []
-  for (;;) {
-    const { value } = stream.next() as { value: StreamCounts | 'busy' | 'idle' }
-    if (value === 'idle') return taken
-    if (value !== 'busy') taken.push(value)
-  }
 }
 
 const shown = (all: readonly StreamCounts[]): unknown[] =>
@@ -66,21 +53,6 @@ describe('counts for a backend', () => {
     const all = take(stream)
     expect(shown(all)).toEqual([[1, 'w', 1, 1], [2, 'v', 2, 1], [3, 'c', 0, [0, 0, 7]]])
     expect(take(readCounts(desk.ledger, 2))).toEqual(all.slice(1))
-  })
-
-  it('that need too much memory are sent as they are, the first ones first', LONG, () => {
-    const desk = new Desk()
-    const zero = rank(0)
-    const label = 'x'.repeat(900_000)
-    const steps = Math.ceil(COUNTS_OPEN_CHARS_MAX / label.length) + 2
-    for (let step = 0; step < steps; step++) {
-      zero.say(Kind.counts, { name: 'c', step, confusion: { labels: [label], cells: [0, 0, step] } })
-    }
-    desk.join(zero)
-    for (let seq = 1; seq <= steps; seq++) desk.take(zero, seq)
-    const sent = take(readCounts(desk.ledger, 1)).map(({ step }) => step)
-    expect(sent).toEqual([0, 1, 2].slice(0, sent.length))
-    expect(sent.length).toBeGreaterThan(0)
   })
 
   it('come the same whatever the order in which steps are said, and whenever it is read', () => {

@@ -3,7 +3,6 @@ import { audit, points, rows } from '../../lib/query/tables/export-rows.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { Desk, MemoryLedger } from '../state/desk.ts'
 import { originOf, Sender } from '../state/sender.ts'
-import { LONG } from '../setup/tier.ts'
 
 const sender = (rank: number): Sender => new Sender(originOf(`${rank}`.repeat(32), rank, { worldSize: 2 }))
 
@@ -216,7 +215,7 @@ describe('an export', () => {
     expect(desk.state.books()[0]!.local).toEqual({ delivered: 2, superseded: 4, rejected: 0, pending: 0 })
   })
 
-  test('reads the ledger in several passes, also by step, and says the same', LONG, () => {
+  test('reads the ledger in several passes, also by step, and says the same', () => {
     const desk = new Desk()
     for (const one of [sender(0), sender(1)]) {
       desk.join(one)

@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest'
 import { whyNotInPatch, withoutSecrets, wordsWithoutSecrets } from '../../lib/record/secrets.ts'
-import { LONG } from '../setup/tier.ts'
 
 describe('a command line', () => {
   test.each([
@@ -52,12 +51,6 @@ describe('a file of a patch', () => {
     ['a.txt', '+-----BEGIN OPENSSH PRIVATE KEY-----'], ['a.py', '+"Authorization: Bearer abcdefghijklm"'],
   ])('%s with %s stays away', (path, text) => {
     expect(whyNotInPatch(path, text)).toMatch(/a line may contain/)
-  })
-
-  test('with a very long line is read once, not from each sign on', LONG, () => {
-    for (const unit of ['a-', 'a.b+', 'token ', 'x://a:', 'eyJ']) {
-      expect(whyNotInPatch('data.txt', unit.repeat(500_000))).toBeNull()
-    }
   })
 
   test.each([

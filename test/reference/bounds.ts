@@ -36,10 +36,10 @@ export interface Bound {
 type Row = readonly [path: string, ms: number, made: string, left: string, test: string]
 interface Part { title: string; rows: readonly Row[] }
 
-const DISK = 'test/bounds/disk.alone.test.ts'
-const HEAD = 'test/bounds/head.test.ts'
-const REPLAY = 'test/scenario/long-replay.full.test.ts'
-const NET = 'test/bounds/network.test.ts'
+const DISK = 'test/bounds/disk.alone.long.test.ts'
+const HEAD = 'test/bounds/head.long.test.ts'
+const REPLAY = 'test/scenario/long-replay.long.test.ts'
+const NET = 'test/bounds/network.long.test.ts'
 /** Journals in RANKZERO_SHM_DIR, the run directory and HOME are asked for in turn. */
 const PLACES = 3
 
@@ -64,9 +64,9 @@ const START: Part = {
     ['… another supervisor on this host opening the same run', DAEMON_READY_MS + MEETING_GONE_MS,
       'DAEMON_READY_MS + MEETING_GONE_MS', 'COMMAND runs without knowing its run yet', HEAD],
     ['… a run key held by another run, with `--on-collision fail`', DAEMON_READY_MS, 'DAEMON_READY_MS',
-      'Exit 75; COMMAND does not start', 'test/scenario/collisions.test.ts'],
+      'Exit 75; COMMAND does not start', 'test/scenario/collisions.long.test.ts'],
     ['… lock servers (RANKZERO_LOCK_SERVERS)', LOCK_SERVERS_MS, 'LOCK_SERVERS_MS',
-      'COMMAND runs; trackers get nothing until the servers respond', 'test/trackers/etcd.test.ts'],
+      'COMMAND runs; trackers get nothing until the servers respond', 'test/trackers/etcd.long.test.ts'],
     ['… an unlocked run key whose last run did not end cleanly', KEY_FREE_MS + LOCK_POLL_MS,
       'KEY_FREE_MS + LOCK_POLL_MS', 'The key is acquired', 'test/lock/key.test.ts'],
     ['Creating the supervisor\'s journal', PLACES * DISK_ANSWER_MS, '3 × DISK_ANSWER_MS',
@@ -82,13 +82,13 @@ const DURING: Part = {
     ['Delay before forwarding a signal', CANARY_MS, 'CANARY_MS', 'The signal is forwarded',
       'test/launch/supervise.long.test.ts'],
     ['… to an srun step', 2 * SLURM_ANSWER_MS, '2 × SLURM_ANSWER_MS (scontrol, scancel)',
-      'The signal is sent to srun itself', 'test/launchers/slurm.test.ts'],
+      'The signal is sent to srun itself', 'test/launchers/slurm.long.test.ts'],
     ['`--nproc` workers stopping after a failure or a second signal', STOP_GRACE_MS, 'STOP_GRACE_MS',
       'SIGKILL', 'test/launch/supervise.long.test.ts'],
     ['Blocked output (terminal, pipe or disk)', CONSOLE_STALL_MS, 'CONSOLE_STALL_MS',
       'Some output is dropped, with a warning', 'test/launch/console.long.test.ts'],
     ['Restart of a dead agent or aggregator', BEAT_STALE_MS + WATCH_INTERVAL_MS,
-      'BEAT_STALE_MS + WATCH_INTERVAL_MS', 'Training is not delayed', 'test/scenario/deaths.test.ts'],
+      'BEAT_STALE_MS + WATCH_INTERVAL_MS', 'Training is not delayed', 'test/scenario/deaths.long.test.ts'],
   ],
 }
 
@@ -103,7 +103,8 @@ const AFTER: Part = {
       '`--exit-timeout` (EXIT_TIMEOUT_MS) + END_LOOK_MS', 'stderr reports pending data; `sync` delivers it',
       `${DISK}, ${HEAD}, ${NET}`],
     ['… after a signal from a launcher that is stopping its tasks', STOPPED_WAIT_MS + END_LOOK_MS,
-      'STOPPED_WAIT_MS + END_LOOK_MS', 'The agent and aggregator continue', 'test/launchers/jobs.test.ts'],
+      'STOPPED_WAIT_MS + END_LOOK_MS', 'The agent and aggregator continue',
+      'test/launchers/jobs.long.test.ts'],
   ],
 }
 
@@ -123,22 +124,22 @@ const TRAINER: Part = {
       'None, until the agent has found the run', 'test/python/handle.test.ts'],
     ['`end()`', 0, 'Process exit waits instead', '—', HEAD],
     ['… in Python, with values still pending on a device', EXIT_TIMEOUT_MS, 'RANKZERO_EXIT_TIMEOUT',
-      'The values are counted as lost', 'test/python/device.lab.test.ts'],
+      'The values are counted as lost', 'test/python/device.long.test.ts'],
     ['Exit under `rankzero run`', 0, 'The supervisor waits instead', '—', HEAD],
     ['Exit without a supervisor (Node)', EXIT_TIMEOUT_MS, 'RANKZERO_EXIT_TIMEOUT',
       'stderr reports undelivered data; the agent or `sync` delivers it', `${DISK}, ${HEAD}, ${NET}`],
     ['… in Python: exit, `sys.exit`, exception, multiprocessing children', EXIT_TIMEOUT_MS + SHELL_MS,
       'RANKZERO_EXIT_TIMEOUT + SHELL_MS', 'As above', `${DISK}, ${HEAD}`],
     ['… ranks that never joined', EXIT_TIMEOUT_MS / 2, 'RANKZERO_EXIT_TIMEOUT / 2',
-      'The run ends without them, unless they are alive on this node', 'test/scenario/exit.full.test.ts'],
+      'The run ends without them, unless they are alive on this node', 'test/scenario/exit.long.test.ts'],
     ['… ranks still running after a failure', EXIT_FAILED_GRACE_MS, 'EXIT_FAILED_GRACE_MS',
       'The last rank ends the run', 'test/agent/core-exit.test.ts'],
     ['SIGTERM without a supervisor, to a container\'s command or a Python rank', EXIT_TIMEOUT_MS,
-      'RANKZERO_EXIT_TIMEOUT', 'As for exit', 'test/scenario/exit.full.test.ts'],
+      'RANKZERO_EXIT_TIMEOUT', 'As for exit', 'test/scenario/exit.long.test.ts'],
     ['Any other fatal signal', 0, 'No exit hook runs', 'The agent delivers the remaining records',
-      'test/scenario/deaths.test.ts'],
+      'test/scenario/deaths.long.test.ts'],
     ['Exit of a child process without a rank', 0, 'Its parent waits instead', '—',
-      'test/python/children.full.test.ts'],
+      'test/python/children.long.test.ts'],
   ],
 }
 
@@ -163,7 +164,7 @@ const DAEMONS: Part = {
     ['Agent: connection attempt', CONNECT_MS, 'CONNECT_MS', 'It tries the next address', NET],
     ['Agent: unresponsive aggregator', PEER_SILENT_MS, 'PEER_SILENT_MS', 'It reconnects', NET],
     ['Agent: `nvidia-smi`', GPU_QUERY_MS, 'GPU_QUERY_MS', 'The GPUs are queried one by one',
-      'test/agent/gpus.test.ts'],
+      'test/agent/gpus.long.test.ts'],
     ['Agent: git and package provenance after a short run', PROVENANCE_END_MS, 'PROVENANCE_END_MS',
       'That provenance is missing', 'test/agent/provenance.long.test.ts'],
     ['Aggregator: central configuration and API key commands', CONFIG_FETCH_MS + KEY_COMMAND_MS,
@@ -172,7 +173,7 @@ const DAEMONS: Part = {
     ['Aggregator: handshake with a peer', HANDSHAKE_MS, 'HANDSHAKE_MS', 'The connection is closed',
       'test/transport/security.test.ts'],
     ['Aggregator: all ranks ended, and no supervisor or trainer is waiting', RUN_LINGER_MS, 'RUN_LINGER_MS',
-      'The run ends', 'test/scenario/leaving.full.test.ts'],
+      'The run ends', 'test/scenario/leaving.long.test.ts'],
     ['Aggregator: a silent node, after all others have ended', MEMBER_SILENT_MS, 'MEMBER_SILENT_MS',
       'The run ends; use `sync` on that node', 'test/state/members.test.ts'],
     ['Aggregator: ranks that never joined', JOIN_TIMEOUT_MS, 'JOIN_TIMEOUT_MS', 'Rows close without them',
@@ -180,17 +181,17 @@ const DAEMONS: Part = {
     ['Aggregator: a Comet heartbeat in flight at the end', COMET_LAST_BEAT_MS, 'COMET_LAST_BEAT_MS',
       'The final status is sent', 'test/comet/last-beat.test.ts'],
     ['Aggregator: a backend request', HTTP_CALL_MS + HTTP_ISSUER_MS, 'HTTP_CALL_MS + HTTP_ISSUER_MS',
-      'It is retried with backoff', 'test/comet/http.full.test.ts'],
+      'It is retried with backoff', 'test/comet/http.long.test.ts'],
     ['… a repeated batch of MLflow metrics', HTTP_CALL_MS + HTTP_ISSUER_MS + MLFLOW_REPEAT_PATIENCE_MS,
       'HTTP_CALL_MS + HTTP_ISSUER_MS + MLFLOW_REPEAT_PATIENCE_MS', 'It is retried with backoff',
       'test/backend/mlflow-repeat.test.ts'],
     ['… an upload whose last bytes are in socket buffers',
       HTTP_CALL_MS + HTTP_UNSENT_BYTES_MAX / HTTP_RATE_MIN + HTTP_ISSUER_MS,
       'HTTP_CALL_MS + HTTP_UNSENT_BYTES_MAX / HTTP_RATE_MIN + HTTP_ISSUER_MS',
-      'It is retried, unless the server has the file', 'test/comet/http.full.test.ts'],
+      'It is retried, unless the server has the file', 'test/comet/http.long.test.ts'],
     ['… an upload in progress, since its last progress', HTTP_CALL_MS + HTTP_ISSUER_MS,
       'HTTP_CALL_MS + HTTP_ISSUER_MS', 'It is retried, unless the server has the file',
-      'test/comet/http.full.test.ts'],
+      'test/comet/http.long.test.ts'],
     ['A lock held by another process, running or stopped', LOCK_TRIES * LOCK_TRY_PAUSE_MS + LOCK_COMMIT_MS,
       'LOCK_TRIES × LOCK_TRY_PAUSE_MS + LOCK_COMMIT_MS', 'The lock is treated as held',
       'test/ledger/lockdb.test.ts'],
@@ -207,19 +208,19 @@ const COMMANDS: Part = {
     ['Any command: each disk that it reads', DISK_ANSWER_MS, 'DISK_ANSWER_MS',
       'Exit 1 (`TIMEOUT`); nothing is changed', DISK],
     ['`sync`: checking for a live aggregator on another host', FOREIGN_HEAD_MS, 'FOREIGN_HEAD_MS',
-      '`sync` takes over the run', 'test/scenario/nodes.test.ts'],
+      '`sync` takes over the run', 'test/scenario/nodes.long.test.ts'],
     ['`sync`: aggregator startup, since the replay\'s last progress', DAEMON_READY_MS, 'DAEMON_READY_MS',
       'Exit 4', REPLAY],
     ['`sync`: a run whose disk is full', SYNC_FULL_DISK_MS, 'SYNC_FULL_DISK_MS', 'Exit 4',
-      'test/scenario/full-disk.full.test.ts'],
+      'test/scenario/full-disk.long.test.ts'],
     ['`sync`: a run that makes no progress', SYNC_STALL_MS, 'SYNC_STALL_MS', 'Exit 4',
-      'test/scenario/leaving.full.test.ts'],
+      'test/scenario/leaving.long.test.ts'],
     ['`doctor`: program versions, queried in parallel', PROGRAM_ANSWER_MS, 'PROGRAM_ANSWER_MS',
-      'The version is omitted', 'test/scenario/doctor.test.ts'],
+      'The version is omitted', 'test/scenario/doctor.long.test.ts'],
     ['`doctor`: resolving and connecting to the head node', HOST_LOOKUP_MS + 2 * CONNECT_MS,
       'HOST_LOOKUP_MS + 2 × CONNECT_MS (two ports)', 'Reported as a problem', NET],
     ['`doctor --backend comet`: all server checks', COMET_CHECK_MS + HTTP_ISSUER_MS,
-      'COMET_CHECK_MS + HTTP_ISSUER_MS', 'Reported as a problem', 'test/comet/doctor.full.test.ts'],
+      'COMET_CHECK_MS + HTTP_ISSUER_MS', 'Reported as a problem', 'test/comet/doctor.long.test.ts'],
   ],
 }
 

@@ -1,8 +1,9 @@
-"""usage: dcp_job.py save|async_save   Three jobs that resume each other. The first two are killed.
+"""usage: dcp_job.py save|async_save…   For each, three jobs that resume each other.
 
-The ranks are forked, so that PyTorch is imported once.
+The first two are killed. The ranks are forked, so that PyTorch is imported once.
 """
 
+import itertools
 import multiprocessing
 import os
 import signal
@@ -15,20 +16,22 @@ import torch.distributed as dist
 import torch.distributed.checkpoint as dcp
 
 STEPS, EPOCH = 20, 4
+# The first optimizer imports more of PyTorch than `import torch` does.
+torch.optim.SGD([torch.ones(1)], lr=0.1)
 
 
-def train(rank, size, job, killed_at):
+def train(how, rank, size, job, killed_at):
     place = {"RANK": rank, "LOCAL_RANK": rank, "WORLD_SIZE": size, "LOCAL_WORLD_SIZE": size}
     os.environ.update({name: str(value) for name, value in place.items()})
-    os.environ["TORCHELASTIC_RUN_ID"] = f"{os.getppid()}-{job}"
-    dist.init_process_group("gloo", f"file://{os.getcwd()}/store-{job}", rank=rank, world_size=size)
+    os.environ["TORCHELASTIC_RUN_ID"] = f"{os.getppid()}-{how}-{job}"
+    dist.init_process_group("gloo", f"file://{os.getcwd()}/{how}-{job}", rank=rank, world_size=size)
     hosts = dist.new_group(backend="gloo")
-    run = rankzero.init(key="net", resume="allow")
+    run = rankzero.init(key=how, resume="allow")
     weight = torch.nn.Parameter(torch.ones(64))
     optimizer = torch.optim.SGD([weight], lr=0.1)
     state, saving = {"weight": weight.data, "step": torch.tensor(0), "run": run}, None
     if job > 0:
-        dcp.load(state, checkpoint_id="checkpoint")
+        dcp.load(state, checkpoint_id=how)
     for step in range(int(state["step"]), STEPS):
         dist.barrier()
         weight.grad = weight.data.clone()
@@ -45,16 +48,16 @@ def train(rank, size, job, killed_at):
             os.kill(os.getpid(), signal.SIGKILL)
         if is_epoch_over:
             state["step"].fill_(step + 1)
-            started = getattr(dcp, sys.argv[1])(state, checkpoint_id="checkpoint", process_group=hosts)
-            saving = started if sys.argv[1] == "async_save" else None
+            started = getattr(dcp, how)(state, checkpoint_id=how, process_group=hosts)
+            saving = started if how == "async_save" else None
     if saving is not None:
         saving.result()
     dist.barrier()
 
 
-for job, (size, killed_at) in enumerate([(3, 11), (2, 18), (2, None)]):
+for how, (job, size, killed_at) in itertools.product(sys.argv[1:], [(0, 3, 11), (1, 2, 18), (2, 2, None)]):
     context = multiprocessing.get_context("fork")
-    ranks = [context.Process(target=train, args=(rank, size, job, killed_at)) for rank in range(size)]
+    ranks = [context.Process(target=train, args=(how, rank, size, job, killed_at)) for rank in range(size)]
     for process in ranks:
         process.start()
     for process in ranks:

@@ -1,30 +1,47 @@
 /**
- * `npm run test:all [-- PATTERN…]`: runs every check and test that has not yet passed on these sources, or
- * those whose name contains a pattern. It ends with a table of all, and exits with 0 if all have passed.
+ * `npm run test:all [-- [--against COMMIT] PATTERN…]`: runs every check and test that has not yet passed on
+ * these sources, or those whose name contains a pattern. It ends with a table of those, and exits with 0 if
+ * they have passed. `--against` is for bench:guard.
  */
 import { spawnSync } from 'node:child_process'
 import { join, relative } from 'node:path'
+import { parseArgs } from 'node:util'
 import { startVitest } from 'vitest/node'
 import { Results, treeOf } from './results.js'
 import { CACHE } from './stamps.js'
-import { filesOf, ROOT } from './tiers.js'
+import { ROOT, testFiles } from './tiers.js'
 
 process.env.RANKZERO_TESTS = 'full'
 
 const tree = treeOf(ROOT)
 const results = new Results(join(CACHE, 'test-all', tree))
-const files = filesOf('full')
+// Lint runs the layer rules.
+const files = testFiles().filter((file) => file !== 'test/tidy.long.test.ts')
 const names = ['lint', ...files, 'bench:guard']
-const patterns = process.argv.slice(2)
-const isChosen = (name) => patterns.length === 0 || patterns.some((pattern) => name.includes(pattern))
-const todo = new Set(results.pending(names).filter(isChosen))
+const options = { against: { type: 'string' } }
+const { values: flags, positionals: patterns } = parseArgs({ options, allowPositionals: true })
+const isChosen = (name) =>
+  patterns.length === 0 ||
+  (name === 'bench:guard' && flags.against !== undefined) ||
+  patterns.some((pattern) => name.includes(pattern))
+const chosen = names.filter(isChosen)
+const unknown = patterns.find((pattern) => !names.some((name) => name.includes(pattern)))
+if (unknown !== undefined) {
+  console.error(
+    `No test file has "${unknown}" in its path, so nothing ran. Name a folder, as in test/state/.`,
+  )
+  process.exit(1)
+}
+const todo = new Set(results.pending(chosen))
+// Its recorded result may be against another commit.
+if (flags.against !== undefined) todo.add('bench:guard')
 
 const succeeds = (command, ...args) => spawnSync(command, args, { cwd: ROOT, stdio: 'inherit' }).status === 0
 
-function check(script) {
+function check(script, ...args) {
   if (!todo.has(script)) return
   const begun = performance.now()
-  const ok = succeeds('npm', 'run', script)
+  const ok = succeeds('npm', 'run', script, '--', ...args)
   const seconds = (performance.now() - begun) / 1000
   results.add({ name: script, passed: Number(ok), failed: ok ? [] : [''], notRun: [], seconds })
 }
@@ -75,11 +92,12 @@ if (todo.size > 0 && succeeds('npm', 'run', 'prepare') && succeeds('node', 'test
     })
     await vitest.close()
   }
-  check('bench:guard')
+  check('bench:guard', ...(flags.against === undefined ? [] : ['--against', flags.against]))
 }
 
-console.log(results.report(names))
+console.log(results.report(chosen))
 const isUnchanged = treeOf(ROOT) === tree
 if (!isUnchanged)
   console.error('The sources changed during the tests, so this run does not count for a release.')
-process.exit(isUnchanged && results.conclude(names) ? 0 : 1)
+else results.conclude(names)
+process.exit(isUnchanged && results.pending(chosen).length === 0 ? 0 : 1)

@@ -3,12 +3,11 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { buildFor } from './built.js'
-import { FULL } from './tier.ts'
 
 const ROOT = resolve(import.meta.dirname, '../..')
 const PURE = resolve(ROOT, 'test/record/lines.test.ts')
 /** Their processes are started by the harness, and by a script that the test names. */
-const STARTING = ['scenario/deaths.test.ts', 'logger/process.long.test.ts']
+const STARTING = ['scenario/deaths.long.test.ts', 'logger/process.long.test.ts']
   .map((name) => join(ROOT, 'test', name))
 
 let root: string
@@ -25,7 +24,7 @@ test('who starts nothing of dist/ waits for no build', async () => {
   expect(existsSync(join(root, 'dist'))).toBe(false)
 })
 
-test('who does gets what lib/ is now, once', FULL, async () => {
+test('who does gets what lib/ is now, once', async () => {
   for (const file of STARTING) {
     expect(await buildFor([PURE, file], root)).toBe(true)
     expect(existsSync(join(root, 'dist/cli/main.js'))).toBe(true)

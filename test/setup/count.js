@@ -1,22 +1,19 @@
 /**
- * usage: node count.js REPORT [TIER]. Prints how many tests of vitest's JSON report passed and failed.
- * A file fails if it failed outside its tests or ran none. A skipped test without the tag `full` fails too.
+ * usage: node count.js REPORT TIER. Prints how many tests of vitest's JSON report passed and failed.
+ * A file fails if it failed outside its tests or ran none, and a quick test fails if it was skipped. The long
+ * tier skips what is not listed, and long.js checks the rest.
  */
 import { existsSync, readFileSync } from 'node:fs'
-import { differsByTier } from './tiers.js'
 
-const [path, tier = 'long'] = process.argv.slice(2)
+const [path, tier] = process.argv.slice(2)
 const files = existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')).testResults : []
-/** The long tier runs such a file again, so only its failures count here. */
-const isRepeated = (name) => tier === 'quick' && differsByTier(name.slice(name.lastIndexOf('/test/') + 1))
 let passed = 0
 let failed = files.length === 0 ? 1 : 0
 for (const { name, status, assertionResults } of files) {
-  if (isRepeated(name) && status !== 'failed') continue
   const before = failed
   for (const test of assertionResults) {
     if (test.status === 'passed') passed++
-    else if (test.status === 'failed' || !test.tags.includes('full')) {
+    else if (test.status === 'failed' || tier === 'quick') {
       failed++
       console.error(`${test.status}: ${name} > ${test.fullName}`)
     }

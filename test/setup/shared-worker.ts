@@ -1,11 +1,9 @@
-/** Runs with each file that shares its worker, and gives the next file the state that a new worker has. */
+/**
+ * Runs with each file that shares its worker, and undoes what that file has changed in the process. Modules
+ * stay loaded, because loading and optimizing them for each file costs more than most tests do. So a helper
+ * must not register a hook when it is imported: only the first file would get it.
+ */
 import { afterAll, vi } from 'vitest'
-
-// A process can bind ZeroMQ's authentication address only once, so the module that holds it outlives a reset.
-vi.mock('../../lib/transport/zap.ts', (original) => {
-  const worker = globalThis as { rankzeroZap?: Promise<object> }
-  return (worker.rankzeroZap ??= original<object>())
-})
 
 const env = { ...process.env }
 const cwd = process.cwd()
@@ -15,7 +13,6 @@ afterAll(() => {
   vi.restoreAllMocks()
   vi.unstubAllEnvs()
   vi.unstubAllGlobals()
-  vi.resetModules()
   for (const name of Object.keys(process.env)) if (!(name in env)) delete process.env[name]
   Object.assign(process.env, env)
   process.chdir(cwd)

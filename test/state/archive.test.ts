@@ -1,67 +1,14 @@
-import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { greatest, least } from '../../lib/base/extremes.ts'
-import type { Entry } from '../../lib/ledger/index.ts'
 import { changesSince, marksOf } from '../../lib/query/charts/changes.ts'
 import { historyIn } from '../../lib/query/history.ts'
-import { statusOf, type StatusContext } from '../../lib/query/status/status.ts'
-import { GOOD_HEALTH, type RunStatus } from '../../lib/record/run-status.ts'
 import { State } from '../../lib/state/index.ts'
 import { ARCHIVED_FAILURES_MAX } from '../../lib/state/limits.ts'
 import { outcomeOf } from '../../lib/state/outcome.ts'
-import { decodeState, encodeState } from '../../lib/state/snapshot/snapshot.ts'
-import { runsWithCuts } from '../derived/random-run.ts'
-import { LONG, rounds } from '../setup/tier.ts'
 import type { Desk } from './desk.ts'
 import { launchOf, newDesk, recompute, type Trainer } from './resume-desk.ts'
 import { OPTIONS } from './snapshot-law.ts'
-
-const EAGER = { ...OPTIONS, archiveSizes: { keptLaunches: 1, keptProcesses: 0, least: 1 } }
-const NEVER = { ...OPTIONS, archiveSizes: { keptLaunches: 1, keptProcesses: Infinity, least: 1 } }
-const CONTEXT = {
-  run: 'r',
-  dir: '/r',
-  term: 1,
-  startedAt: 2 ** 50,
-  endedAt: null,
-  session: {},
-  agents: [],
-  health: GOOD_HEALTH,
-  outboxes: [],
-  denied: 0,
-  fault: '',
-} as unknown as StatusContext
-
-const shown = (state: State): RunStatus => statusOf(state, CONTEXT, 0)
-
-/** Goes through a snapshot at each of the positions `cuts`. */
-function replayed(entries: readonly Entry[], options = OPTIONS, cuts: readonly number[] = []): State {
-  let state = new State(options, () => {})
-  for (const entry of entries) {
-    state.apply(entry.type === 'note' ? structuredClone(entry) : entry)
-    if (cuts.includes(entry.pos)) state = decodeState(encodeState(state), options, () => {}).state
-  }
-  return state
-}
-
-test('archives change nothing in a status but the lists, which are whole on request', LONG, () => {
-  let archives = 0
-  const law = fc.property(runsWithCuts, ({ entries, cuts }) => {
-    const [plain, state] = [shown(replayed(entries, NEVER)), replayed(entries, EAGER, cuts)]
-    const { omitted, ...short } = shown(state)
-    archives += state.archives.all.length
-    expect({ ...short, members: plain.members, failed: plain.failed, processes: plain.processes }).toEqual(
-      plain,
-    )
-    const left = Object.values(omitted?.members ?? {}).reduce((sum, count) => sum + count, 0)
-    expect(short.members.length + left).toBe(plain.members.length)
-    expect(short.failed.length + (omitted?.failed ?? 0)).toBe(plain.failed.length)
-    state.archives.dissolve()
-    expect(shown(state)).toEqual(plain)
-  })
-  fc.assert(law, { numRuns: rounds(150) })
-  expect(archives).toBeGreaterThan(0)
-})
+import { EAGER, NEVER, replayed, shown } from './archive-kit.ts'
 
 const [RANKS, LAUNCHES, STEPS] = [6, 8, 10]
 const KILLED = { departure: { exit: null, signal: 'SIGKILL', cause: 'pidfd' } } as const

@@ -1,4 +1,3 @@
-// @module-tag long
 import { describe, expect, test } from 'vitest'
 import { audit, points, rows } from '../../lib/query/tables/export-rows.ts'
 import type { Row } from '../../lib/state/types.ts'

@@ -10,7 +10,7 @@ import { largestWorldSize, launchViews } from '../../lib/state/membership/launch
 import { outcomeOf, roleViews } from '../../lib/state/outcome.ts'
 import type { Desk } from './desk.ts'
 import { deliver, finalRows, launchOf, newDesk, recompute, Trainer, type Brief } from './resume-desk.ts'
-import { LONG, rounds } from '../setup/tier.ts'
+import { rounds } from '../setup/tier.ts'
 
 const loss = (value: number) => (): Record<string, number> => ({ loss: value })
 
@@ -158,7 +158,7 @@ describe('resume()', () => {
     expect(bestOf(desk)).toEqual({ step: 3, value: 17 })
   })
 
-  test('finds the last values in one reading, even if the records exceed the memory limit', LONG, () => {
+  test('finds the last values in one reading, even if the records exceed the memory limit', () => {
     const wide = Object.fromEntries(Array.from({ length: 1000 }, (_, i) => [`m${i}`, i]))
     const steps = Math.ceil(SUMMARY_BYTES_MAX / (1000 * VALUE_BYTES))
     const [first, desk] = [new Trainer(0, 1, 1000).train(0, steps, () => wide), newDesk()]

@@ -9,7 +9,6 @@ import { kafkaBackend } from '../../lib/backend/kafka/index.ts'
 import { accessOf, metricOf, streamOf, produce, valueAt, type Job } from '../backend/topic.ts'
 import { kill, Place, sleep, TRAINER, until, type Started } from '../scenario/harness.ts'
 import { Broker, tokenFor, USER } from './kafka-broker.ts'
-import { FULL } from '../setup/tier.ts'
 
 let broker: Broker
 beforeAll(async () => {
@@ -37,7 +36,7 @@ async function mustEnd(started: Started): Promise<void> {
   expect(done.code, done.stderr).toBe(0)
 }
 
-it('brings 4 ranks × 20 metrics × 2,000 steps whole, whoever is killed', FULL, async () => {
+it('brings 4 ranks × 20 metrics × 2,000 steps whole, whoever is killed', async () => {
   const topic = 'kills'
   const size = { T_METRICS: '20', T_STEPS: '2000', T_RATE: '50' }
   const training = place.start(
@@ -121,6 +120,8 @@ it('is let in by TLS with a password, which nobody sees', async () => {
     RANKZERO_KAFKA_USER: USER.name,
     RANKZERO_KAFKA_MECHANISM: 'scram-sha-512',
     RANKZERO_KAFKA_TOPIC: 'closed',
+    // The relay would wait forever for an end that a busy machine had no time to deliver.
+    RANKZERO_EXIT_TIMEOUT: '120',
   }
   const train = ['run', '--backend', 'kafka', '--nproc', '2', '--', process.execPath, TRAINER]
   const wrong = { ...settings, RANKZERO_KAFKA_PASSWORD: 'wrong' }
@@ -142,7 +143,7 @@ it('is let in by TLS with a password, which nobody sees', async () => {
  * 4 ranks × 20 metrics, a step each 10 s for 24 hours: what a head would have put into the topic. The relay
  * sees the beginning, and is away until all of the day is there.
  */
-it('makes up for a day', FULL, async () => {
+it('makes up for a day', async () => {
   const day = {
     run: '20261223-100000.000-00da11',
     ranks: 4,
@@ -167,7 +168,7 @@ it('makes up for a day', FULL, async () => {
   expect(existsSync(join(relayedTo(), day.run, 'tensorboard'))).toBe(true)
 })
 
-it('shares a job of 8,192 ranks among two relays', FULL, async () => {
+it('shares a job of 8,192 ranks among two relays', async () => {
   const job = {
     run: '20261224-100000.000-008192',
     ranks: 8192,
@@ -220,7 +221,7 @@ it.each([
   ['snappy', 2],
   ['lz4', 3],
   ['zstd', 4],
-])('reads a %s topic', FULL, async (codec, bits) => {
+])('reads a %s topic', async (codec, bits) => {
   await broker.create(codec, { 'compression.type': codec })
   await produce(SMALL, { servers: broker.address, topic: codec, parts: 1 })
   expect(new Set(broker.batches(codec, 0).map((batch) => batch.readInt16BE(21) & 7))).toEqual(new Set([bits]))
@@ -228,7 +229,7 @@ it.each([
   expect(expectRows(join(relayedTo(), SMALL.run), SMALL).size).toBe(SMALL.metrics)
 })
 
-it('renews an expiring OAUTHBEARER token, from a command and from a file', FULL, async () => {
+it('renews an expiring OAUTHBEARER token, from a command and from a file', async () => {
   const [file, calls] = [join(place.root, 'token'), join(place.root, 'calls')]
   const renew = (seconds: number): void => {
     writeFileSync(`${file}.new`, tokenFor(seconds))
@@ -278,7 +279,7 @@ it('renews an expiring OAUTHBEARER token, from a command and from a file', FULL,
   expect(found.stdout.toString()).toBe(`${file}\n`)
 })
 
-it('logs in with a client certificate, and says when it is missing', FULL, async () => {
+it('logs in with a client certificate, and says when it is missing', async () => {
   const env = {
     RANKZERO_KAFKA_BROKERS: broker.mutual,
     RANKZERO_CA_BUNDLE: broker.ca,
@@ -292,7 +293,7 @@ it('logs in with a client certificate, and says when it is missing', FULL, async
   await expectRelayed('mutual', login)
 })
 
-it('says why a relay cannot read', FULL, async () => {
+it('says why a relay cannot read', async () => {
   const start = (name: string, env: NodeJS.ProcessEnv, ...more: string[]): Started =>
     place.start(['relay', '--dir', relayedTo(name), '--topic', name, ...more], env)
   await broker.create('narrow', {})
@@ -315,7 +316,7 @@ const sizeOf = async (topic: string): Promise<unknown> => {
   return described?.configs[0]?.value
 }
 
-it('creates a topic with the largest message size that the cluster allows', FULL, async () => {
+it('creates a topic with the largest message size that the cluster allows', async () => {
   const job = { ...SMALL, steps: 10 }
   for (const [topic, bytes] of [
     ['free', 16 << 20],
@@ -331,7 +332,7 @@ it('creates a topic with the largest message size that the cluster allows', FULL
   expect(place.audit()).toMatchObject({ balanced: true, complete: false, status: 'finished' })
 })
 
-it('splits batches for a small topic, and keeps a message that cannot fit pending', FULL, async () => {
+it('splits batches for a small topic, and keeps a message that cannot fit pending', async () => {
   const topic = 'small'
   await broker.create(topic, { 'max.message.bytes': '1000' })
   const backend = kafkaBackend({ run: SMALL.run, servers: broker.address, topic }, await accessOf())
@@ -367,7 +368,7 @@ it('splits batches for a small topic, and keeps a message that cannot fit pendin
 })
 
 /** kafka-kafkajs.json has the record batches that `produce` wrote when the backend used kafkajs 2.2.4. */
-it('reads a topic of an earlier release, and keeps its partition and committed offset', FULL, async () => {
+it('reads a topic of an earlier release, and keeps its partition and committed offset', async () => {
   const earlier = JSON.parse(readFileSync(join(import.meta.dirname, 'kafka-kafkajs.json'), 'utf8')) as {
     job: Job
     partitions: number
@@ -405,7 +406,7 @@ it('reads a topic of an earlier release, and keeps its partition and committed o
   expect(broker.batches(topic, partition).length).toBeGreaterThan(earlier.batches.length)
 })
 
-it('continues after messages that expired before the relay read them', FULL, async () => {
+it('continues after messages that expired before the relay read them', async () => {
   const topic = 'expired'
   await broker.create(topic, {})
   const jobs = ['a', 'b', 'c'].map((end) => ({ ...SMALL, run: SMALL.run.replace(/e$/, end), steps: 10 }))
@@ -423,7 +424,7 @@ it('continues after messages that expired before the relay read them', FULL, asy
   expect(expectRows(join(relayedTo(), jobs[2]!.run), jobs[2]!).size).toBe(SMALL.metrics)
 })
 
-it('reports a wrong listener at the start, and syncs to the corrected address', FULL, async () => {
+it('reports a wrong listener at the start, and syncs to the corrected address', async () => {
   const env = { RANKZERO_KAFKA_TOPIC: 'corrected' }
   const trained = await place.run(TRAIN, { ...env, RANKZERO_KAFKA_BROKERS: broker.closed })
   expect(trained.stderr).toMatch(/kafka.*check the TLS and SASL settings/)

@@ -10,7 +10,7 @@ import { filesIn, train } from '../artifact/versions.ts'
 import { envOf, VENV_PYTHON } from '../python/kit.ts'
 import { Lab, URI } from './s3-lab.ts'
 import type { S3Kind } from './s3-server.ts'
-import { FULL, sized } from '../setup/tier.ts'
+import { sized } from '../setup/tier.ts'
 
 test('versions and assets of two runs arrive, each blob once, and another machine gets them', async () => {
   // MinIO is a download, and the default server a build of several minutes.
@@ -41,7 +41,7 @@ run.artifact("${name}", "${folder}", aliases=["best"]).wait(60)`).ended
   expect(await lab.fetched('copy')).toEqual(filesIn(folder))
 })
 
-test('four ranks send each byte once, and a killed rank leaves no half version', FULL, async () => {
+test('four ranks send each byte once, and a killed rank leaves no half version', async () => {
   const lab = await new Lab().start()
   const machine = lab.machine()
   await train(machine, { ranks: 4, steps: 4, tensors: 10, kib: 256 }, '3:400', '--backend', 's3').ended
@@ -54,7 +54,7 @@ test('four ranks send each byte once, and a killed rank leaves no half version',
   await expect(machine.remote.push(['ckpt:4'])).rejects.toThrow('is missing the files of rank 3')
 })
 
-test('stores that push at once keep all versions, and the last move of an alias counts', FULL, async () => {
+test('stores that push at once keep all versions, and the last move of an alias counts', async () => {
   const lab = await new Lab().start()
   const machines = Array.from({ length: 6 }, () => lab.machine())
   const files = machines.map((machine, i) => machine.commit(machine.folder(99), { aliases: ['best'], at: i }))
@@ -67,7 +67,7 @@ test('stores that push at once keep all versions, and the last move of an alias 
   expect(await lab.fetched('net:best')).toEqual(files[2])
 })
 
-test('Python pushes an alias that was moved later, and lists, gets and collects', FULL, async () => {
+test('Python pushes an alias that was moved later, and lists, gets and collects', async () => {
   const machine = (await new Lab().start()).machine()
   const files = [1, 2, 3].map(() => machine.commit(machine.folder(9), { aliases: ['production'] }))
   const { stdout, stderr } = await machine.run([VENV_PYTHON, '-c', `import rankzero
@@ -84,7 +84,7 @@ print([(one["version"], one["tags"]) for one in bucket.list("net")], len(bucket.
   expect(filesIn(join(machine.root, 'out'))).toEqual(files[0])
 })
 
-test('many batches of assets, each sent twice, are one version with few manifests', FULL, async () => {
+test('many batches of assets, each sent twice, are one version with few manifests', async () => {
   const lab = await new Lab().start()
   const machine = lab.machine()
   const uploader = new Uploader(openRemote(URI, machine.env), machine.dir)

@@ -1,43 +1,20 @@
 import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { connect, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import fc from 'fast-check'
-import { afterEach, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { curveKeyPair } from 'zeromq'
 import {
-  bindWide, connectDealer, ensureKeys, keysOf, readKeys, type Dealer, type Router, type RunKeys,
+  connectDealer, ensureKeys, keysOf, readKeys, type Dealer, type RunKeys,
 } from '../../lib/transport/index.ts'
 import { Door } from '../../lib/transport/core-door.ts'
 import { z85 } from '../../lib/transport/z85.ts'
-import { LONG, rounds } from '../setup/tier.ts'
+import { rounds } from '../setup/tier.ts'
+import { cleanups, echo, KEYS, registerHooks, until } from './security-kit.ts'
 
-const cleanups: (() => void)[] = []
-afterEach(() => { for (const clean of cleanups.splice(0)) clean() })
+registerHooks()
 
-const KEYS = keysOf(Buffer.alloc(32, 1))
 const OTHER = keysOf(Buffer.alloc(32, 2))
-
-async function until(what: string, check: () => boolean, ms = 10_000): Promise<void> {
-  const end = performance.now() + ms
-  while (!check()) {
-    if (performance.now() > end) throw new Error(`waited ${ms} ms in vain: ${what}`)
-    await new Promise((resolve) => setTimeout(resolve, 5))
-  }
-}
-
-async function echo(keys: RunKeys = KEYS): Promise<{ router: Router; heard: string[] }> {
-  const heard: string[] = []
-  const router: Router = await bindWide({
-    port: 0, keys,
-    onFrame: (peer, frame) => {
-      heard.push(frame.toString())
-      router.send(Buffer.from(peer), Buffer.from(frame))
-    },
-  })
-  cleanups.push(() => router.close())
-  return { router, heard }
-}
 
 interface Visitor { dealer: Dealer; frames: string[]; downs: string[]; ups: number }
 
@@ -143,24 +120,6 @@ describe('with a secret', () => {
     const visitor = visit(router.port, KEYS)
     await until('the news', () => visitor.downs.length === 1)
     expect([heard, visitor.frames, visitor.ups]).toEqual([[], [], 0])
-  })
-
-  it('what is no ZMTP, and what says nothing, is closed and counted', LONG, async () => {
-    const { router, heard } = await echo()
-    const closed: string[] = []
-    const knock = (name: string, text: string): Socket => {
-      const socket = connect(router.port, '127.0.0.1')
-      socket.on('error', () => {}).on('close', () => closed.push(name))
-      socket.write(text)
-      socket.resume()
-      cleanups.push(() => socket.destroy())
-      return socket
-    }
-    knock('http', `GET / HTTP/1.1\r\nHost: x\r\n\r\n${'x'.repeat(200)}`)
-    knock('mute', '')
-    await until('both closed', () => closed.length === 2)
-    await until('both counted', () => router.denied === 2)
-    expect(heard).toEqual([])
   })
 })
 

@@ -1,0 +1,114 @@
+/** The manifests of examples/kubernetes on two pods, with the variables that each operator sets. */
+import { copyFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, it } from 'vitest'
+import { until, type Place, type Started } from '../scenario/harness.ts'
+import { hosts, type Hosts } from '../setup/netns.ts'
+import { alone, launcherPlace } from './kit.ts'
+import { Cluster, containerOf, type Container } from './manifests.ts'
+
+const FIRST_POD = 'digits-node-0-0.digits'
+const STEPS = 8
+const LAUNCH = { T_LAUNCH: '0', T_STEPS: `${STEPS}` }
+
+let place: Place
+let net: Hosts
+let cluster: Cluster
+beforeEach(async () => {
+  place = launcherPlace()
+  net = await hosts(4)
+  net.alias(FIRST_POD, 0)
+  cluster = new Cluster(place, net)
+  copyFileSync(join(import.meta.dirname, 'pod_trainer.py'), join(place.root, 'train.py'))
+})
+afterEach(() => {
+  net?.dispose()
+  place?.dispose()
+})
+
+const torchrun = (node: number, master: string): NodeJS.ProcessEnv => ({
+  PET_NNODES: '2',
+  PET_NPROC_PER_NODE: '2',
+  PET_NODE_RANK: `${node}`,
+  PET_MASTER_ADDR: master,
+  PET_MASTER_PORT: '29500',
+})
+
+/** The pods must form one run by their rendezvous alone, too. */
+const withoutKey = (container: Container): Container => ({
+  ...container,
+  env: container.env.filter(({ name }) => !['RANKZERO_KEY', 'RANKZERO_RESUME'].includes(name)),
+})
+
+/** Expects one finished run in which each rank logged each step in the launch that `launchOf` names. */
+async function expectOneRun(pods: Started[], ranks: number, launchOf = (_step: number) => 0): Promise<void> {
+  for (const { code, stderr } of await Promise.all(pods.map(({ ended }) => ended))) {
+    expect(code, stderr).toBe(0)
+  }
+  expect(place.runs()).toHaveLength(1)
+  expect(place.status()).toMatchObject({ status: 'finished', ranks })
+  expect(place.rows('latest', '--metric', 'loss')).toMatchObject(
+    Array.from({ length: STEPS }, (_, step) => ({
+      step,
+      value: 100 * launchOf(step) + (ranks - 1) / 2,
+      count: ranks,
+      expected: ranks,
+    })),
+  )
+}
+
+it('a TrainJob with torchrun inside bash -c is one run', async () => {
+  const container = withoutKey(containerOf('trainjob.yaml'))
+  const start = (node: number): Started =>
+    cluster.start(node, container, { ...LAUNCH, ...torchrun(node, FIRST_POD) })
+  await expectOneRun([0, 1].map(start), 4)
+})
+
+it('a PyTorchJob that calls torchrun directly is one run', async () => {
+  net.alias('digits-master-0', 0)
+  const container = containerOf('pytorchjob.yaml')
+  const start = (node: number): Started =>
+    cluster.start(node, container, {
+      ...LAUNCH,
+      ...torchrun(node, 'digits-master-0'),
+      MASTER_ADDR: 'digits-master-0',
+      MASTER_PORT: '29500',
+      RANK: `${node}`,
+      WORLD_SIZE: '4',
+    })
+  await expectOneRun([0, 1].map(start), 4)
+})
+
+it.each([
+  ['under rankzero run', ['rankzero', 'run', '--', 'python', 'train.py'], {}],
+  ['without a supervisor', ['python', 'train.py'], alone],
+])('a TrainJob with only the variables of JAX is one run %s', async (_, command, installed) => {
+  const container = { ...withoutKey(containerOf('trainjob.yaml')), command, args: [] }
+  const start = (node: number): Started =>
+    cluster.start(node, container, {
+      ...LAUNCH,
+      ...installed,
+      JAX_NUM_PROCESSES: '2',
+      JAX_PROCESS_ID: `${node}`,
+      JAX_COORDINATOR_ADDRESS: `${FIRST_POD}:29500`,
+    })
+  await expectOneRun([0, 1].map(start), 2)
+})
+
+it('a JobSet whose pods are lost resumes its run in new pods', async () => {
+  const container = containerOf('jobset.yaml')
+  const checkpoint = 4
+  const lostAt = STEPS + 2
+  for (const node of [0, 1]) {
+    const env = { ...LAUNCH, T_STEPS: `${lostAt}`, T_HANG: '1', JOB_COMPLETION_INDEX: `${node}` }
+    cluster.start(node, container, env)
+  }
+  await until('the steps of all ranks', 120_000, () => place.picture()?.books.admitted === 4 * lostAt)
+  for (const host of [0, 1]) net.lose(host)
+  writeFileSync(join(place.root, 'digits-jobset.pt'), `${checkpoint}`)
+
+  net.alias(FIRST_POD, 2)
+  const restart = (node: number): Started =>
+    cluster.start(2 + node, container, { ...LAUNCH, T_LAUNCH: '1', JOB_COMPLETION_INDEX: `${node}` })
+  await expectOneRun([0, 1].map(restart), 4, (step) => (step < checkpoint ? 0 : 1))
+})

@@ -1,0 +1,2 @@
+/** each-file.ts removes these after each test. */
+export const scratchDirectories: string[] = []
