@@ -1,0 +1,122 @@
+/** What a rewind keeps, as a table of histories. */
+import { expect, it } from 'vitest'
+import { State } from '../../lib/state/index.ts'
+import { EAGER, NEVER } from '../state/archive-kit.ts'
+import { deliver, finalRows, launchOf, newDesk } from '../state/resume-desk.ts'
+
+/**
+ * Launches are separated by `|`, and their calls by commas, in order of time. A call starts with its ranks:
+ * `01 loss 0-3` logs four steps on two ranks, and `1 save a 4` takes state `a` after four optimizer steps.
+ * The result has one digit per step: the launch that the row is from.
+ */
+function rowsAfter(history: string, archives: typeof EAGER): Record<string, string> {
+  const [desk, states] = [newDesk(), new Map<string, string>()]
+  desk.state = new State({ ...archives, amends: true })
+  for (const [launch, line] of history.split(' | ').entries()) {
+    const calls = line.split(', ').map((call) => call.split(' ') as [string, string, string, string?])
+    const size = new Set(calls.flatMap(([ranks]) => [...ranks])).size
+    const trainers = launchOf(size, (desk.now += 60_000))
+    for (const [ranks, name, word, updates] of calls) {
+      desk.now += 100
+      for (const trainer of trainers.filter((_, rank) => ranks.includes(`${rank}`))) {
+        trainer.time = desk.now
+        const [from, to = from] = word.split('-').map(Number) as [number, number?]
+        if (name === 'save') states.set(word, trainer.save(null, [], updates ? Number(updates) : undefined))
+        else if (name === 'load') trainer.load(states.get(word)!)
+        else if (name === 'resume') trainer.resume(from)
+        else trainer.train(from, to, () => ({ [name]: launch + 1 }))
+      }
+    }
+    desk.now += 100
+    deliver(desk, trainers)
+  }
+  const rows: Record<string, string> = {}
+  for (const [metric, step, value] of finalRows(desk))
+    rows[metric] = (rows[metric] ?? '').padEnd(step, '.') + value
+  return rows
+}
+
+const TWO_STATES = '0 loss 0-1, 0 save a, 0 loss 2-3, 0 save b, 0 loss 4-5'
+const EPOCHS = '0 loss 0-3, 0 val 0, 0 loss 4-7, 0 val 1, 0 loss 8-11, 0 val 2'
+
+it.each([
+  ['no rewind', `${TWO_STATES} | 0 loss 2`, { loss: '112111' }],
+  ['the last state', `${TWO_STATES} | 0 load b`, { loss: '1111' }],
+  ['an earlier state', `${TWO_STATES} | 0 load a, 0 loss 2`, { loss: '112' }],
+  ['a state before any value', '0 save a, 0 loss 0-3 | 0 load a, 0 loss 0', { loss: '2' }],
+  ['the later of two loads', `${TWO_STATES} | 0 load b, 0 load a`, { loss: '11' }],
+  ['ranks that load different states', `${TWO_STATES} | 0 load b, 1 load a`, { loss: '1111' }],
+  ['a state of the same launch', `${TWO_STATES}, 0 load a, 0 loss 2`, { loss: '111' }],
+  ['the same state twice', `${TWO_STATES} | 0 load a, 0 loss 2-6 | 0 load a, 0 loss 2`, { loss: '113' }],
+  [
+    'a state that a rewind had discarded',
+    `${TWO_STATES} | 0 load a, 0 loss 2-6 | 0 load b`,
+    { loss: '1111' },
+  ],
+  [
+    'a state after a rewind',
+    `${TWO_STATES} | 0 load a, 0 loss 2, 0 save c, 0 loss 3 | 0 load c`,
+    { loss: '112' },
+  ],
+  ['a metric that began after the state', `${TWO_STATES}, 0 val 0 | 0 load b`, { loss: '1111' }],
+  ['a rank that was ahead', '1 loss 0-5, 0 loss 0-2, 0 save a, 0 loss 3-5 | 0 load a', { loss: '111' }],
+  ['a rank that was behind', '0 loss 0-2, 0 save a, 1 loss 0-5 | 0 load a', { loss: '111' }],
+  ['a saver that never logs', '0 loss 0-2, 1 save a, 0 loss 3-5 | 0 load a', { loss: '111' }],
+  [
+    'validation before the last rank saves',
+    '01 loss 0-3, 1 save a, 0 val 0, 0 save b, 01 loss 4-7, 0 val 1, 0 save c | 01 load a',
+    { loss: '1111', val: '1' },
+  ],
+  [
+    'a saver that logs on before the last rank saves, with equal optimizer steps',
+    '01 loss 0-3, 1 save a 4, 1 loss 4, 0 val 0, 0 save b 4, 0 loss 4 | 01 load a',
+    { loss: '1111', val: '1' },
+  ],
+  [
+    'the same without optimizer steps',
+    '01 loss 0-3, 1 save a, 1 loss 4, 0 val 0, 0 save b, 0 loss 4 | 01 load a',
+    { loss: '1111' },
+  ],
+  [
+    'a saver that never logs, and saves again',
+    '1 save a, 0 loss 0-1, 0 save b, 1 save c, 0 loss 2-3, 0 save d | 0 load a',
+    { loss: '11' },
+  ],
+  [
+    'two kills with a synchronous save, in which the other ranks wait for validation',
+    '012 loss 0-3, 12 save a 4, 0 val 0, 0 save b 4, 012 loss 4-7, 0 val 1 | ' +
+      '01 load a, 01 loss 4-7, 1 save c 8, 0 val 1, 0 save d 8, 01 loss 8-10 | 01 load c, 01 loss 8',
+    { loss: '111122223', val: '12' },
+  ],
+  ['a step', `${TWO_STATES} | 0 resume 3`, { loss: '1111' }],
+  ['a step that is logged again', `${TWO_STATES} | 0 resume 3, 0 loss 3`, { loss: '1112' }],
+  ['a step past the end', `${TWO_STATES} | 0 resume 7, 0 loss 7`, { loss: '111111.2' }],
+  ['step 0', `${EPOCHS} | 0 resume 0`, { loss: '1', val: '1' }],
+  ['a step within an epoch', `${EPOCHS} | 0 resume 6`, { loss: '1111111', val: '1' }],
+  ['the last step of an epoch', `${EPOCHS} | 0 resume 7`, { loss: '11111111', val: '11' }],
+  ['a step that is an epoch', `${EPOCHS} | 0 resume 1`, { loss: '11111111', val: '11' }],
+  [
+    'a step of the launch before the last',
+    `${EPOCHS} | 0 loss 12-15, 0 val 3 | 0 resume 6`,
+    { loss: '1111111', val: '1' },
+  ],
+  [
+    'a step, with validation on a rank of its own',
+    '0 loss 0-3, 1 val 0, 0 loss 4-7, 1 val 1, 0 loss 8-11, 1 val 2 | 0 resume 6',
+    { loss: '1111111', val: '111' },
+  ],
+  [
+    'a step that a faster metric passed only later',
+    '0 loss 0-5, 1 acc 0-20 | 0 resume 3',
+    { loss: '1111', acc: '1111' },
+  ],
+  [
+    'a step that only one metric of its axis passed in the first launch',
+    '0 loss 0-3, 0 acc 3, 0 val 0, 0 loss 4-7, 0 val 1 | 0 loss 8-11, 0 acc 11, 0 val 2 | ' +
+      '0 loss 12, 0 acc 12 | 0 resume 6',
+    { loss: '1111111', acc: '...1', val: '1' },
+  ],
+])('%s', (_, history, expected) => {
+  expect(rowsAfter(history, NEVER)).toEqual(expected)
+  if (history.split(' | ').length > 2) expect(rowsAfter(history, EAGER), 'with archives').toEqual(expected)
+})
