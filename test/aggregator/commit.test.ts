@@ -5,6 +5,8 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it, vi, type MockInstance } from 'vitest'
 import { Committer } from '../../lib/aggregator/commit.ts'
 import { NETWORK_COMMIT_BYTES } from '../../lib/aggregator/limits.ts'
+import { RankzeroError } from '../../lib/base/errors.ts'
+import { COMMIT_RETRY_MS } from '../../lib/delivery/limits.ts'
 import { openLedger, type Ledger } from '../../lib/ledger/index.ts'
 
 const unexpected = (why: string): never => expect.fail(why)
@@ -62,4 +64,22 @@ it('commits without a tick too', () => {
   send()
   vi.advanceTimersByTime(2000)
   expect(acknowledged).toBe(1)
+})
+
+it.each([
+  ['a full disk, until it has rested', new Error('ENOSPC'), 2],
+  ['a takeover, for good', new RankzeroError('FENCED', 'a higher term', ''), 0],
+])('leaves the ledger alone after %s', (_, error, expected) => {
+  const ignore = (): void => {}
+  committer = new Committer(ledger, ignore, ignore, ignore)
+  commits.mockImplementationOnce(() => {
+    throw error
+  })
+  for (let i = 0; i < 2; i++) {
+    send()
+    expect(committer.flush()).toBe(false)
+  }
+  expect([commits.mock.calls.length, acknowledged]).toEqual([1, 0])
+  vi.advanceTimersByTime(COMMIT_RETRY_MS)
+  expect(acknowledged).toBe(expected)
 })

@@ -1,15 +1,17 @@
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
 import { Session, type SessionNote } from '../../lib/session/index.ts'
 import { scratch } from '../journal/helpers.ts'
 
-it('commits each change of state, the name from init(), and the final status with its time', async () => {
+async function started(
+  run = 'r',
+  dir = scratch('disk'),
+): Promise<{ session: Session; notes: SessionNote[] }> {
   const notes: SessionNote[] = []
-  const dir = scratch('disk')
   const session = new Session(
     {
-      run: 'r',
+      run,
       dir,
-      job: 'j',
+      job: run,
       lockDir: dir,
       domains: [],
       project: 'p',
@@ -22,7 +24,13 @@ it('commits each change of state, the name from init(), and the final status wit
     },
     null,
   )
+  onTestFinished(() => session.release())
   await session.start()
+  return { session, notes }
+}
+
+it('commits each change of state, the name from init(), and the final status with its time', async () => {
+  const { session, notes } = await started()
   await session.adopt({ name: 'chosen' })
   expect(session.closing).toBe(false)
   await session.drain()
@@ -34,4 +42,19 @@ it('commits each change of state, the name from init(), and the final status wit
     { state: 'draining' },
     { state: 'ended', status: 'failed', endedAt: 1234 },
   ])
+})
+
+it.each([
+  [{}, []],
+  [{ key: 'r', project: 'p', name: 'generated' }, []],
+  [{ key: 'free' }, [{ state: 'live', key: 'free', explicit: true }]],
+  [{ project: 'q' }, [{ state: 'live', key: 'r', project: 'q', explicit: false }]],
+  [{ key: 'held' }, [{ state: 'refused', key: 'r', reason: expect.stringContaining('other') }]],
+  [{ key: 'held', project: 'q' }, [{ state: 'live', key: 'held', project: 'q' }]],
+])('adopts init(%j) while another run holds a key', async (asked, expected) => {
+  const dir = scratch('disk')
+  await (await started('other', dir)).session.adopt({ key: 'held' })
+  const { session, notes } = await started('r', dir)
+  await session.adopt(asked)
+  expect(notes.slice(1)).toMatchObject(expected)
 })
