@@ -42,11 +42,7 @@ const GROWTH = { 'run of 40,000 steps': measureGrowth, restarts, names, runs, ra
 
 const nameOf = ({ measure, peer, of }) => `${measure}: ${peer} / ${of}`
 
-/** Null when none of them was measured. */
-function least(ratios) {
-  const measured = ratios.filter(Number.isFinite)
-  return measured.length > 0 ? Math.min(...measured) : null
-}
+const sorted = (ratios) => ratios.filter(Number.isFinite).sort((a, b) => a - b)
 
 async function measure(checkout) {
   const home = mkdtempSync(join(tmpdir(), 'rankzero-guard-'))
@@ -69,13 +65,15 @@ async function guard(commit) {
     earlier.push(await measure(baseline))
     own.push(await measure(benchPath('..')))
     rows = HELD.map((one) => {
-      const [then, now] = [earlier, own].map((runs) => least(runs.map((run) => run.get(nameOf(one)))))
+      const [before, after] = [earlier, own].map((runs) => sorted(runs.map((run) => run.get(nameOf(one)))))
+      // One slow round of the peer gives a low ratio, which must not lower the bound for good.
+      const [then = null, now = null] = [before[(before.length - 1) >> 1], after[0]]
       const bound = one.slack * then
       return { name: nameOf(one), figures: [then, bound, now], verdict: judge(now, { bound }) }
     })
     isWorse = rows.some(({ verdict }) => verdict === 'worse')
   }
-  console.log(`ratios, the least of ${own.length} rounds`)
+  console.log(`ratios of ${own.length} rounds: the median then, and the least now`)
   console.log(tableOf(
     ['measure', commit.slice(0, 8), 'bound', 'now', 'verdict'],
     rows.map(({ name, figures, verdict }) => [name, ...figures.map(format), verdict])))
