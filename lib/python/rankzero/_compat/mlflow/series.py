@@ -82,7 +82,9 @@ class Series:
                 self._note({"how": "latest", "step": step, "value": value})
         at = bisect_left(self._steps, step)
         if at < len(self._steps) and self._steps[at] == step:
-            self._note({"how": "kept", "step": step, "value": self._values[at]})
+            # The chart loses nothing if the value is the same, as with the `epoch` of a Trainer.
+            same = {"same": True} if self._values[at] == value else {}
+            self._note({"how": "kept", "step": step, "value": self._values[at], **same})
             self._values[at] = value
         else:
             self._steps.insert(at, step)

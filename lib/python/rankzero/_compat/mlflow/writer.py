@@ -155,7 +155,7 @@ class Writer:
 
         def note(event: Event) -> None:
             self.record.write("repeat", place=place, rank=rank, **event)
-            if event["how"] == "kept":
+            if event["how"] == "kept" and not event.get("same"):
                 why = "the last value of each step from 0 on is charted; get_metric_history() returns all"
                 say_once("mlflow", "a repeated or negative step", "in %r, %s" % (key, why))
 
