@@ -5,6 +5,7 @@ import { STATUS_REDRAW_MS } from '../limits.ts'
 import { printableAll } from '../../base/printable.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { command, dirOf, type Shared } from '../define.ts'
+import { withAxes, type AxisLabel } from './axes.ts'
 import { blockedByDisk, blockedStatus, findRunOrFault } from './disk-fault.ts'
 import { lookAt, type ShownStatus } from '../../reader/live-status.ts'
 import type { FoundRun } from '../../reader/find-run.ts'
@@ -45,6 +46,7 @@ Metric columns:
   value      value reduced over all ranks
   min, max   lowest and highest value, and the rank that logged it
   ranks      ranks that contributed to the row / ranks expected
+  axis       the declared x axis, whose value is then shown as the step
 
 The health line appears only if there is a problem: a hang, missing ranks, or the first NaN of a metric.
 Stragglers are listed under findings.
@@ -62,7 +64,7 @@ Example:
     const view: View = { found, json: flags.json === true, glob: flags.metric }
     const viewer = new Viewer(found, flags.metric ?? (view.json ? '*' : undefined), flags.allLaunches)
     if (flags.watch === true) return watch(view, viewer)
-    process.stdout.write(shown(view, await pictureOf(found, viewer)).text)
+    process.stdout.write((await shownNow(view, viewer)).text)
   })
 
 /** Checked here and not stored in status.json, because derived files can be built or deleted at any time. */
@@ -75,6 +77,12 @@ async function pictureOf(
   return isUnindexed(dir) ? { ...picture, unindexed: true } : picture
 }
 
+async function shownNow(view: View, viewer: Viewer): Promise<ReturnType<typeof shown>> {
+  const picture = await pictureOf(view.found, viewer)
+  if (view.json || !Array.isArray(picture?.metrics)) return shown(view, picture)
+  return withAxes(view.found.dir, picture, (x) => shown(view, picture, x))
+}
+
 export interface View {
   found: FoundRun
   json: boolean
@@ -85,7 +93,7 @@ export interface View {
 
 /** @throws RankzeroError DAMAGED when the file is none of an aggregator. */
 export function shown(
-  { found, json, glob, size }: View, picture?: RunStatus | null,
+  { found, json, glob, size }: View, picture?: RunStatus | null, x?: AxisLabel,
 ): { status: ShownStatus; text: string } {
   try {
     const status = lookWithDisk(found, picture)
@@ -95,8 +103,8 @@ export function shown(
     // Findings are made printable line by line, where they are shown.
     const printable = { ...printableAll({ ...status, ...notes && { notes } }), findings: status.findings }
     const now = wallMs()
-    const text = size === undefined ? statusText(printable, now, glob)
-      : statusScreen(printable, now, size, glob)
+    const text = size === undefined ? statusText(printable, now, glob, x)
+      : statusScreen(printable, now, size, glob, x)
     return { status, text }
   } catch (error) {
     const what = `the status file of run ${found.run} in ${found.dir} is damaged: ${messageOf(error)}`
@@ -131,7 +139,7 @@ async function watch(view: View, viewer: Viewer): Promise<void> {
   for (let last = ''; ; ) {
     const begun = monotonicMs()
     const size = redraw ? sizeOf(process.stdout) : undefined
-    const { status, text } = shown({ ...view, size }, await pictureOf(view.found, viewer))
+    const { status, text } = await shownNow({ ...view, size }, viewer)
     const mark = JSON.stringify([
       status.state, status.books, status.failed.length, status.members.length, troublesOf(status),
     ])

@@ -8,6 +8,7 @@ import { count } from '../../base/terminal.ts'
 import { cutLine, wrapText } from '../io/cells.ts'
 import type { ShownStatus } from '../../reader/live-status.ts'
 import { style } from '../io/output.ts'
+import type { AxisLabel } from './axes.ts'
 import {
   fieldLine, fieldsOf, LISTED_MAX, memberTable, metricTable, noMetric, type Field,
 } from './text.ts'
@@ -22,7 +23,9 @@ const FIRST = [
 const METRIC_LINES_MIN = 4
 const LABEL_CELLS = 11
 
-export function statusScreen(status: ShownStatus, now: number, size: Size, glob?: string): string {
+export function statusScreen(
+  status: ShownStatus, now: number, size: Size, glob?: string, x?: AxisLabel,
+): string {
   const { members, failed, metrics, metricCount } = status
   // The last line stays free: a line end there would move all up.
   let room = Math.max(1, size.rows - 1)
@@ -40,7 +43,7 @@ export function statusScreen(status: ShownStatus, now: number, size: Size, glob?
     (listed) => memberTable(members, failed, listed)))
   const all = Math.max(metricCount, metrics.length)
   const values = take(glob !== undefined && all === 0 ? ['', noMetric(glob)]
-    : tableLines(all, 'metrics', room, (listed) => metricTable(status, listed),
+    : tableLines(all, 'metrics', room, (listed) => metricTable(status, listed, x),
       glob === undefined ? '; filter with --metric GLOB' : ''))
   const more = rest.flatMap(({ lines }) => lines.length <= room ? take(lines) : [])
   return [...top, ...more, ...ranks, ...values].map((line) => `${cutLine(line, size.columns)}\n`).join('')

@@ -5,6 +5,7 @@ import type {
   BackendStatus, BooksStatus, ClockStatus, Failure, MemberStatus, MetricStatus, NodeStatus,
 } from '../../record/run-status.ts'
 import { artifactFields } from './artifacts-text.ts'
+import type { AxisLabel } from './axes.ts'
 import { size } from '../artifacts/text.ts'
 import { findingFields } from './findings-text.ts'
 import type { Goodput } from '../../record/diagnosis.ts'
@@ -30,7 +31,7 @@ export const paint = (word: string): string =>
 export type Field = [name: string, text: string]
 
 /** A run on one screen: who it is, how it stands, then what is wrong, then ranks and metrics. */
-export function statusText(status: ShownStatus, now: number, glob?: string): string {
+export function statusText(status: ShownStatus, now: number, glob?: string, x?: AxisLabel): string {
   const head = fieldsOf(status, now, true).map((field) => `${fieldLine(field)}\n`).join('')
   const { members, failed, metrics } = status
   // Who named them wants to see them.
@@ -38,7 +39,7 @@ export function statusText(status: ShownStatus, now: number, glob?: string): str
   const none = glob === undefined || metrics.length > 0 ? '' : `\n${noMetric(glob)}\n`
   return [
     head, ...section(memberTable(members, failed, LISTED_MAX), members.length, LISTED_MAX, 'ranks'),
-    ...section(metricTable(status, listed), metrics.length, listed, 'metrics'), none,
+    ...section(metricTable(status, listed, x), metrics.length, listed, 'metrics'), none,
     paramsText(status.summary ?? [], 'summary', 'summary values'), paramsText(status.params),
   ].join('')
 }
@@ -64,7 +65,7 @@ export function fieldsOf(status: ShownStatus, now: number, withDetails = false):
     ...describedFields(status),
     ...status.roles !== undefined ? roleFields(status.roles)
       : status.ranks === 0 && joined === 0 ? [] // No rank has called init(), so their number is unknown.
-      : [['ranks', `${joined} of ${status.ranks}${live > 0 ? `, ${live} live` : ''}`] satisfies Field],
+      : [['ranks', `${ranksText(status, joined)}${live > 0 ? `, ${live} live` : ''}`] satisfies Field],
     ...goodputFields(status.goodput),
     ...loaderFields(status.phases),
     ...(status.checksOff ?? []).map((off): [string, string] => ['diagnosis', checkOffText(off)]),
@@ -83,6 +84,14 @@ export function fieldsOf(status: ShownStatus, now: number, withDetails = false):
       : [['denied', `${plural(denied, 'connection')} without the run secret`] satisfies Field],
     ...troubleFields(status),
   ]
+}
+
+/** Many scripts log only on rank 0, which must not read like a lost rank. */
+function ranksText({ ranks, members, status, health }: ShownStatus, joined: number): string {
+  const isHealthy = status === 'finished' || (status === null && !health?.missing?.length)
+  const isRankZeroOnly = joined === 1 && members[0]?.rank === 0
+  if (joined >= ranks || !isHealthy || (status === null && !isRankZeroOnly)) return `${joined} of ${ranks}`
+  return `${ranks} (logging on ${isRankZeroOnly ? 'rank 0 only' : plural(joined, 'rank')})`
 }
 
 /** What people say of it. */
@@ -244,20 +253,25 @@ function stateOf({ rank, pid, host, state }: MemberStatus, failed: readonly Fail
 }
 
 /** While a run is live, its newest rows hold only the fastest ranks, so complete ones are shown instead. */
-export function metricTable({ metrics, state }: ShownStatus, listedMax: number): string {
+export function metricTable({ metrics, state }: ShownStatus, listedMax: number, x?: AxisLabel): string {
   const held = (value: MetricStatus['min'], rank: number | null): string =>
     rank === null ? brief(value) : `${brief(value)} (${rank})`
   const listed = metrics.slice(0, listedMax)
     .map((row) => state === 'live' && row.lastSealed ? { ...row, ...row.lastSealed, sealed: true } : row)
   const role = roleColumn(metrics)
   const someBest = listed.some(({ best }) => best !== undefined)
+  const axisOf = (row: MetricStatus): string | null => x?.(row, row.step) ? row.stepMetric ?? null : null
+  const someAxis = listed.some(axisOf)
+  const at = (row: MetricStatus, step: number): string =>
+    axisOf(row) === null ? count(step) : x?.(row, step) ?? `step ${count(step)}`
   const rows = listed.map((row) => [
-    row.metric, ...role.cell(row), `${count(row.step)}${row.sealed ? '' : '*'}`, brief(row.value),
+    row.metric, ...role.cell(row), `${at(row, row.step)}${row.sealed ? '' : '*'}`, brief(row.value),
     held(row.min, row.minRank), held(row.max, row.maxRank), `${row.count}/${row.expected}`,
-    ...someBest ? [row.best === undefined ? null : `${brief(row.best.value)} (${count(row.best.step)})`] : [],
+    ...someBest ? [row.best ? `${brief(row.best.value)} (${at(row, row.best.step)})` : null] : [],
+    ...someAxis ? [axisOf(row)] : [],
   ])
   const head = ['metric', ...role.head, 'step', 'value', 'min (rank)', 'max (rank)', 'ranks']
-  return table(someBest ? [...head, 'best (step)'] : head, rows)
+  return table([...head, ...someBest ? ['best (step)'] : [], ...someAxis ? ['axis'] : []], rows)
 }
 
 function omittedFields({ omitted }: Pick<ShownStatus, 'omitted'>): Field[] {

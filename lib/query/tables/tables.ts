@@ -38,7 +38,7 @@ function withWantedX(
     rowTablesOf(ledger, history, { ...options, series: [seriesOf(history.metrics, axis)] }))
 }
 
-function* rowTablesOf(ledger: Ledger, history: History, options: TableOptions): Generator<Table> {
+export function* rowTablesOf(ledger: Ledger, history: History, options: TableOptions): Generator<Table> {
   const { by } = options
   if (by !== undefined) checkDimension(history.members.list, by)
   const plans = plansOf<RowPlan & { coordinates?: Int32Array }>(ledger, history, options, {

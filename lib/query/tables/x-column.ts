@@ -65,7 +65,7 @@ const cells = ({ columns }: Table, name: string): ((row: number) => Cell) =>
     (value) => value,
   )
 
-function collected(tables: Iterable<Table>): Axis {
+export function collected(tables: Iterable<Table>): Axis {
   const axis: Axis = { steps: [], values: [] }
   for (const table of tables) {
     const [stepAt, valueAt] = [cells(table, 'step'), cells(table, 'value')]
