@@ -187,9 +187,12 @@ export class Ends {
   /** Exits of workers that no member stands for. */
   strays(): SeenExit[] {
     return [...this.byRank].flatMap(([where, exits]) => {
-      const taken = exits.length === 1 && this.lives.get(exits[0]!.event.rank)
-        ?.some((member) => `${member.host} ${member.rank}` === where)
-      return taken ? [] : exits
+      const lives = (this.lives.get(exits[0]!.event.rank) ?? [])
+        .filter((member) => `${member.host} ${member.rank}` === where)
+      if (exits.length === 1) return lives.length > 0 ? [] : exits
+      // Each job of a resumed run has its own exit.
+      return exits.filter(({ at }, i) =>
+        !lives.some(({ startedAt = Infinity }) => startedAt <= at && startedAt > (exits[i - 1]?.at ?? 0)))
     })
   }
 
