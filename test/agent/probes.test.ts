@@ -190,8 +190,21 @@ test('a process that begins a later run moves there, without the records of the 
   expect([heartbeat().length, heartbeat(later).length]).toEqual([1, 0])
   probe.identify({ job, meeting })
   probe.emit({ type: 'new', at: Date.now() })
-  expect(heartbeat()).toEqual([])
+  expect(heartbeat()).toMatchObject([{ withdrawn: true, records: [] }])
   expect(recordsOf(heartbeat(later)[0]!)).toMatchObject([{ type: 'new' }])
+})
+
+test('a rank that never calls init() moves to the run of its launch', () => {
+  const [job, meeting] = [place.options.meeting, 'e'.repeat(32)]
+  const launch = { worldSize: 3, parentPid: 7, isFirstRun: true }
+  writeProbe({ ...launch, rank: 1 })
+  writeProbe({ ...launch, rank: 2, parentPid: 8 })
+  writeProbe({ ...launch, job, meeting, journal: newInstanceId() })
+  const ranksOf = (source: Probes) =>
+    heartbeat(source)
+      .map(({ identity }) => identity.rank)
+      .sort((a, b) => a - b)
+  expect([ranksOf(probes), ranksOf(open(meeting))]).toEqual([[2], [0, 1]])
 })
 
 test('in another PID namespace, the lock tells whether a process lives, and which it is', async () => {

@@ -16,6 +16,10 @@ export interface ProbeHeader {
   /** The rendezvous IDs of the run that the process belongs to now, and of the first run of its job. */
   meeting: string
   job: string
+  /** The process has been in no run before this one. */
+  isFirstRun: boolean
+  /** Its parent process and rendezvous port. */
+  starter: string
   procStart: number
   /** Its PID means the same here. */
   isPidOurs: boolean
@@ -51,8 +55,17 @@ export function readHeader(directory: string): ProbeHeader {
   })
   const isPidOurs = file.bootId === bootId() && (pidns === 0 || pidns === pidNamespace())
   const job = file.job ?? meeting
-  return { identity, meeting, job, procStart, isPidOurs, counters: counters.slice(0, COUNTERS_MAX) }
+  const starter = JSON.stringify([present['parentPid'], present['masterPort']])
+  const place = { meeting, job, starter, isFirstRun: present['isFirstRun'] === true }
+  return { identity, ...place, procStart, isPidOurs, counters: counters.slice(0, COUNTERS_MAX) }
 }
+
+/** Different ranks of one launch. */
+export const areSiblings = (a: ProbeHeader, b: ProbeHeader): boolean =>
+  a.job === b.job &&
+  a.starter === b.starter &&
+  a.identity.rank !== b.identity.rank &&
+  (['host', 'role', 'worldSize'] as const).every((field) => a.identity[field] === b.identity[field])
 
 /** `pid`: as this process sees it, or null. `alive` is null if there is no way to tell. */
 export interface Presence {

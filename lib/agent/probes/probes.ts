@@ -11,6 +11,7 @@ import type { Origin } from '../../record/index.ts'
 import type { WireObservation } from '../../wire/index.ts'
 import type { Notes } from '../notes.ts'
 import {
+  areSiblings,
   identityPath,
   listProbes,
   presenceOf,
@@ -37,6 +38,8 @@ export class Probes {
   readonly #probes = new Map<string, Probe>()
   /** The version of identity.json that was last read, for every directory that exists. */
   #versions = new Map<string, string>()
+  /** What it said, and when it was written. */
+  readonly #headers = new Map<string, [ProbeHeader, changedAt: number]>()
 
   constructor(options: ProbesOptions) {
     this.#options = options
@@ -55,13 +58,22 @@ export class Probes {
 
   /** Brings all probes up to date. */
   read(): void {
-    const known = this.#versions
+    const [known, changed] = [this.#versions, new Set<string>()]
     this.#versions = new Map()
     for (const directory of listProbes(this.#options.shm)) {
       this.#attempt(directory, () => {
         const { ino, mtimeMs } = statSync(identityPath(directory))
         this.#versions.set(directory, `${ino} ${mtimeMs}`)
-        if (known.get(directory) !== this.#versions.get(directory)) this.#identify(directory, mtimeMs)
+        if (known.get(directory) === this.#versions.get(directory)) return
+        this.#headers.set(directory, [readHeader(directory), mtimeMs])
+        changed.add(directory)
+      })
+    }
+    for (const directory of known.keys()) if (!this.#versions.has(directory)) this.#headers.delete(directory)
+    for (const [directory, [header, changedAt]] of changed.size > 0 ? this.#headers : []) {
+      this.#attempt(directory, () => {
+        const hasMoved = this.#followLaunch(directory, header)
+        if (hasMoved || changed.has(directory)) this.#identify(directory, header, changedAt)
       })
     }
     for (const probe of this.#probes.values()) {
@@ -121,20 +133,37 @@ export class Probes {
     )
   }
 
-  #identify(directory: string, changedAt: number): void {
+  /** A rank that has not called `init()` belongs to the run that another rank of its launch has begun. */
+  #followLaunch(directory: string, header: ProbeHeader): boolean {
+    if (header.identity.journal !== undefined || header.meeting !== header.job) return false
+    const isAlive = (path: string, one: ProbeHeader): boolean => presenceOf(path, one).alive !== false
+    const [, [leader] = []] =
+      [...this.#headers].find(
+        ([path, [other]]) =>
+          other.meeting !== other.job &&
+          other.isFirstRun &&
+          areSiblings(header, other) &&
+          (isAlive(path, other) || !isAlive(directory, header)),
+      ) ?? []
+    if (leader === undefined) return false
+    header.meeting = leader.meeting
+    header.identity = { ...header.identity, start: leader.identity.start }
+    return true
+  }
+
+  #identify(directory: string, header: ProbeHeader, changedAt: number): void {
     const { meeting, node, notes } = this.#options
-    const header = readHeader(directory)
     const known = this.#probes.get(directory)
     if (header.identity.host !== node) return
-    if (header.meeting !== meeting || (known === undefined && this.#isLeftOver(directory, header))) {
-      this.#probes.delete(directory)
+    if (header.meeting !== meeting && known !== undefined) known.isWithdrawn = true
+    else if (header.meeting !== meeting || (known === undefined && this.#isLeftOver(directory, header))) {
       const isOld = wallMs() - statSync(directory).mtimeMs > ABANDONED_AFTER_MS
       if (isOld && presenceOf(directory, header).alive === false) removeProbe(directory)
     } else if (known !== undefined) known.header = header
     else if ([...this.#probes.values()].filter((probe) => !probe.isOver).length >= LIVE_PROBES_MAX) {
       notes.once(`this node has more than ${LIVE_PROBES_MAX} ranks; further ones are not diagnosed`)
     } else {
-      const since = header.meeting === header.job ? 0 : Math.floor(changedAt)
+      const since = header.meeting === header.job || header.isFirstRun ? 0 : Math.floor(changedAt)
       this.#probes.set(directory, new Probe(directory, header, since))
     }
   }
@@ -142,6 +171,7 @@ export class Probes {
   /** A dead process of an earlier job that had the same rendezvous ID. */
   #isLeftOver(directory: string, header: ProbeHeader): boolean {
     const { journal, startedAt } = header.identity
+    if (header.meeting !== header.job && journal === undefined) return false
     const isOfThisJob = (owner: Origin): boolean => owner.instance === journal || owner.startedAt <= startedAt
     return !this.#options.owners().some(isOfThisJob) && presenceOf(directory, header).alive === false
   }

@@ -70,6 +70,7 @@ def of_process() -> Fields:
     return {
         "instance": os.urandom(16).hex(),
         "pid": facts.pid,
+        "parentPid": next((one.pid for one in facts.ancestors if one.name in LAUNCHER_NAMES), os.getppid()),
         "procStart": facts.proc_start,
         "pidns": facts.pidns,
         "bootId": facts.boot_id,

@@ -12,6 +12,7 @@ from contextlib import suppress
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, Callable, Mapping, Optional, Tuple
 
+from .._base.messages import say_line
 from . import format, identity
 from .boot import MARK, read_mark, report_failure, signature
 from .children import watch_children
@@ -118,6 +119,12 @@ def _on_group(group: Optional[Tuple[int, int]]) -> None:
         fields = identity.of_new_group(_probe.identity, group)
         if fields is not None:
             _probe.identify({**_probe.identity, **fields})
+        if fields is not None and group[0] == 1:
+            say_line(
+                1,
+                "init() ran before init_process_group(), and no variable gave the rank, so each of the %d "
+                "ranks logs to a separate run. Call init() after it, or pass rank and world_size." % group[1],
+            )
 
 
 def _on_step() -> None:
@@ -162,6 +169,7 @@ def _withdraw(directory: str) -> None:
 def _begin(fields: identity.Fields, env: Mapping[str, str]) -> Probe:
     """Starts the probe, or updates its identity."""
     global _probe
+    fields = {**fields, "isFirstRun": not _has_left_a_run}
     if _probe is not None and not os.path.isdir(_probe.directory):
         _close()  # A child withdrew it, but this process is a rank too, as Lightning's rank 0 is.
     if _probe is not None:
