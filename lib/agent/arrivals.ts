@@ -6,6 +6,7 @@
  * one is told once and left where it is.
  */
 import { hostname } from 'node:os'
+import { wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { listJournals, openReader, procStart, type JournalReader } from '../journal/index.ts'
 import { SCAN_INTERVAL_MS } from './limits.ts'
@@ -59,8 +60,31 @@ export class Arrivals {
     const fresh = paths.filter((path) => !this.#seen.has(path))
     this.#seen = new Set(paths)
     for (const path of fresh) this.#open(path, notes)
-    for (const meeting of [...this.#waiting.keys()]) this.onWaiting(meeting)
+    for (const meeting of this.waiting()) if (this.#waiting.has(meeting)) this.onWaiting(meeting)
+    // Without a heartbeat, the owner of a journal that waits for its turn would start another agent.
+    for (const reader of [...this.#waiting.values()].flat()) orElse(undefined, () => reader.beat(wallMs()))
     return this.#waiting.size > 0
+  }
+
+  /** The runs with journals that nobody has taken, oldest first. */
+  waiting(): string[] {
+    const startOf = (meeting: string): number => this.#waiting.get(meeting)?.[0]?.origin.startedAt ?? 0
+    return [...this.#waiting.keys()].sort((a, b) => startOf(a) - startOf(b))
+  }
+
+  /** Whether a rank still writes one of them. */
+  isLogging(meeting: string): boolean {
+    return (this.#waiting.get(meeting) ?? []).some((reader) =>
+      reader.origin.role === 'worker' && orElse(true, () => !reader.isClosing() && reader.ownerAlive()))
+  }
+
+  /** The parent of the run directories that the lowest waiting rank has asked for. */
+  dirOf(meeting: string): string | undefined {
+    return this.#waiting.get(meeting)?.toSorted((a, b) => a.origin.rank - b.origin.rank)[0]?.origin.dir
+  }
+
+  get wasSupervised(): boolean {
+    return this.#supervisors.size > 0
   }
 
   /** Whether a supervisor of this job lives on this node: it says what becomes of the ranks. */
@@ -90,6 +114,15 @@ export class Arrivals {
       // business.
       if (listed(path)) notes.once(`${messageOf(error)}; the file remains at ${path}`)
     }
+  }
+}
+
+/** A damaged journal is reported by the shift that takes it. */
+function orElse<T>(otherwise: T, use: () => T): T {
+  try {
+    return use()
+  } catch {
+    return otherwise
   }
 }
 

@@ -28,13 +28,13 @@ export { drainIntervalMs, heartbeatMs } from './core-pace.ts'
 export function agentOptions(
   o: Omit<AgentOptions, 'node' | 'startHead' | 'storer'> & { cli: readonly string[] | null },
 ): AgentOptions {
-  const { meeting: job, run, dir, env, cli } = o
+  const { meeting: job, run, env, cli } = o
   const heads = cli === null ? null : new Heads(cli, env)
   return {
     ...o,
     node: hostname(),
     storer: cli === null ? null : new Storer(cli, env),
-    startHead({ meeting, wide, run: taken, adopt, apart, supervised, begunAt, worker }) {
+    startHead({ meeting, dir, wide, run: taken, adopt, apart, supervised, begunAt, worker }) {
       if (heads === null) throw new Error('cannot find the rankzero command (RANKZERO_CLI, PATH)')
       const isFirst = meeting === job
       const resumed = (isFirst ? run : null) ?? taken

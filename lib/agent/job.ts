@@ -5,12 +5,13 @@
  * Invariants: one agent per node and run, by a kernel lock: `sync` may have an agent of its own at work on a
  * run that was left behind; a run's shift does not know of the others.
  */
-import { existsSync, rmSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { jobRunsPath, readJobRuns } from '../journal/job-runs.ts'
+import { jobRunsPath, readJobRuns, releaseJobLog } from '../journal/job-runs.ts'
 import { shmDir } from '../journal/index.ts'
 import { elect, type Election } from '../lock/index.ts'
 import { Arrivals } from './arrivals.ts'
+import { ENDED_RUNS_AT_ONCE } from './limits.ts'
 import { Notes } from './notes.ts'
 import { removeEndedProbes } from './probes/probes.ts'
 import { pendingOf, Shift, type AgentOptions } from './shift.ts'
@@ -28,6 +29,8 @@ export class JobAgent {
   #done: () => void = () => {}
   #fail: (error: unknown) => void = () => {}
   #told = false
+  /** When a run was last delivered. */
+  #progressAt = -Infinity
 
   /** Holds the lock of the job's first run. */
   constructor(options: AgentOptions, now: () => number) {
@@ -44,20 +47,26 @@ export class JobAgent {
 
   /** Works until there is nothing left to do here. */
   async work(): Promise<void> {
+    this.#arrivals.look(this.#notes)
     this.#start(this.#options.meeting, null)
     for (const meeting of this.#spooled()) this.#take(meeting)
-    this.#arrivals.onWaiting = (meeting) => this.#take(meeting)
+    this.#arrivals.onWaiting = (meeting) => {
+      if (this.#hasRoom() || this.#arrivals.isLogging(meeting)) this.#take(meeting)
+    }
     try {
       await this.#over
     } finally {
       this.#arrivals.onWaiting = () => {}
       removeEndedProbes(shmDir(this.#options.env), this.#options.meeting, this.#options.node)
       // The supervisor removes it when COMMAND is over.
-      if (!this.#arrivals.supervised) rmSync(this.#begun, { force: true })
+      const isRemote = Boolean(this.#options.env['RANKZERO_SUPERVISOR']) && !this.#arrivals.wasSupervised
+      if (!this.#arrivals.supervised) releaseJobLog(this.#begun, isRemote)
     }
   }
 
   term(): void {
+    // Those that wait for their turn must reach the disk too.
+    for (const meeting of this.#arrivals.waiting()) this.#take(meeting)
     this.#told = true
     for (const shift of this.#shifts.values()) shift.term()
   }
@@ -85,6 +94,19 @@ export class JobAgent {
       && pendingOf(this.#options).some((pending) => existsSync(join(pending, one))))
   }
 
+  /** A sweep can end runs faster than they are stored. All at once, none of them would meet its timeouts. */
+  #hasRoom(): boolean {
+    return [...this.#shifts.values()].filter((shift) => shift.isCatchingUp).length < ENDED_RUNS_AT_ONCE
+  }
+
+  /** Each run of a script may have its own directory, unless `rankzero run` or `sync` has named it. */
+  #dirOf(meeting: string): string {
+    const { dir, env, everyNode, former, run } = this.#options
+    const isOpened = run !== null && meeting === this.#options.meeting
+    const isNamed = isOpened || everyNode || former || env['RANKZERO_MEETING'] || this.#arrivals.supervised
+    return isNamed ? dir : this.#arrivals.dirOf(meeting) ?? dir
+  }
+
   /** Unless another agent is at work on that run: it may leave what it has not seen, so we ask again. */
   #take(meeting: string): void {
     if (this.#told || this.#shifts.has(meeting)) return
@@ -96,13 +118,18 @@ export class JobAgent {
 
   #start(meeting: string, office: Election | null): void {
     const run = meeting === this.#options.meeting ? this.#options.run : null
-    const isJobLogging = (): boolean => [...this.#shifts.values()].some((one) => one.isLogging)
-    const shift = new Shift({ ...this.#options, meeting, run }, this.#arrivals, this.#now, isJobLogging)
+    const options = { ...this.#options, meeting, run, dir: this.#dirOf(meeting) }
+    const shift = new Shift(options, this.#arrivals, this.#now, {
+      isLogging: () => [...this.#shifts.values()].some((one) => one.isLogging),
+      progressAt: () => this.#progressAt,
+    })
     this.#shifts.set(meeting, shift)
     shift.work().finally(() => {
       office?.release()
       this.#shifts.delete(meeting)
     }).then(() => {
+      this.#progressAt = Math.max(this.#progressAt, shift.deliveredAt)
+      for (const next of this.#arrivals.waiting()) this.#arrivals.onWaiting(next)
       if (this.#shifts.size === 0) this.#done()
     }, this.#fail)
   }

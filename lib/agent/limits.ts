@@ -77,6 +77,8 @@ export const HEAD_START_AFTER_MS = 200
 export const HEAD_START_PAUSE_MS_MAX = 30_000
 /** A run that was asked for this long (ms) of a process that serves others, in vain, gets one of its own. */
 export const HEADS_PATIENCE_MS = 10_000
+/** Runs that an agent delivers at a time after their ranks have ended them. Live runs never wait. */
+export const ENDED_RUNS_AT_ONCE = 8
 /** Connected, something in flight, and no acknowledgement for this long (ms): connect anew and resume. */
 export const ACK_STALL_MS = 10_000
 /** A repeated acknowledgement rewinds at most this often (ms), so that one gap does not resend in a loop. */

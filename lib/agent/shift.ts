@@ -35,6 +35,8 @@ import { Uplink } from './uplink/uplink.ts'
 /** Of which run an aggregator is wanted. */
 export interface RunStart {
   meeting: string
+  /** Parent of the run directories. */
+  dir: string
   /** A supervisor of the job lives on this node, and will join. */
   supervised: boolean
   /** When the first of its ranks here began (ms since the epoch). */
@@ -77,6 +79,13 @@ export interface AgentOptions {
 export const pendingOf = ({ dir, former }: AgentOptions): string[] =>
   [...new Set((former ? [dir, former] : [dir]).flatMap(pendingDirs))]
 
+/** All runs of the job on this node. */
+interface OtherRuns {
+  isLogging: () => boolean
+  /** They share an aggregator process, so one that waits for it is not stuck while others complete. */
+  progressAt: () => number
+}
+
 export class Shift {
   readonly #options: AgentOptions
   readonly #notes = new Notes()
@@ -93,6 +102,9 @@ export class Shift {
   readonly #seeker: Seeker
   readonly #exits: Exits
   readonly #now: () => number
+  readonly #job: OtherRuns
+  /** When the last journal was delivered in full. */
+  deliveredAt = -Infinity
   /** Known under a supervisor, else from the head that welcomed us last. */
   #run: string | null
   #runDir = ''
@@ -106,13 +118,14 @@ export class Shift {
   /** Begins the next round at once. */
   #wake = (): void => {}
 
-  constructor(options: AgentOptions, arrivals: Arrivals, now: () => number, isJobLogging: () => boolean) {
+  constructor(options: AgentOptions, arrivals: Arrivals, now: () => number, job: OtherRuns) {
     const { meeting, run, dir, env, lockDir, node, secretFile } = options
     const { spoolCap, overflowCap, systemMetricsMs } = options
     const feeds = this.#feeds
     const notes = this.#notes
     this.#options = options
     this.#now = now
+    this.#job = job
     this.#run = run
     this.#progressAt = now()
     this.#arrivals = arrivals
@@ -137,13 +150,14 @@ export class Shift {
       freed: () => this.#drain.resume(this.#now()),
     })
     this.#exits = new Exits({
-      feeds, uplink: this.#uplink, seeker: this.#seeker, exitTimeoutMs: options.exitTimeoutMs, isJobLogging,
+      feeds, uplink: this.#uplink, seeker: this.#seeker, exitTimeoutMs: options.exitTimeoutMs,
+      isJobLogging: job.isLogging,
     })
     const adopter = new Adopter({ meeting, dir, node })
     const start = (how: HeadStart): void => {
       const begunAt = least(this.#owned().map(({ origin }) => origin.startedAt))
       const worker = this.#owned().find(({ origin }) => origin.role === 'worker')?.origin.pid
-      options.startHead({ ...how, meeting, begunAt, supervised: arrivals.supervised, worker })
+      options.startHead({ ...how, meeting, dir, begunAt, supervised: arrivals.supervised, worker })
     }
     this.#head = new HeadKeeper(
       this.#uplink, this.#seeker, adopter, notes, options.exitTimeoutMs, start)
@@ -161,6 +175,12 @@ export class Shift {
   /** Whether a rank on this node has this run open. */
   get isLogging(): boolean {
     return this.#owned().some(({ dead }) => !dead)
+  }
+
+  /** Its ranks here have ended it, and their records are not delivered yet. */
+  get isCatchingUp(): boolean {
+    const workers = this.#owned().filter(({ origin }) => origin.role === 'worker')
+    return workers.length > 0 && workers.every(({ dead }) => dead)
   }
 
   /** Works until there is nothing left to do here. */
@@ -333,7 +353,7 @@ export class Shift {
     const { core } = this.#uplink
     this.#emptySince = feeds.length + this.#exits.count > 0 ? null : this.#emptySince ?? now
     this.#orphanedSince = feeds.every((feed) => feed.dead) ? this.#orphanedSince ?? now : null
-    const progressAt = [this.#seeker.replayAt, ...feeds.map((feed) => feed.progressAt)]
+    const progressAt = [this.#seeker.replayAt, this.#job.progressAt(), ...feeds.map((one) => one.progressAt)]
     this.#progressAt = greatest(progressAt, Math.max(this.#progressAt, this.#artifacts.progressAt))
     return mayLeave({
       // In a job of several nodes, others may still need our signpost.
@@ -410,6 +430,7 @@ export class Shift {
 
   /** Delivered to the last record. */
   #remove(feed: Feed): void {
+    this.deliveredAt = this.#now()
     this.#exits.track(feed, this.#runDir)
     feed.reader?.remove()
     feed.reader?.close()

@@ -1,12 +1,22 @@
 /** Tells the job what the run's metadata does not show as the script gave it. */
+import { isDeepStrictEqual } from 'node:util'
 import { printable } from '../base/printable.ts'
 import type { Notice } from '../journal/notices.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import { HIDDEN } from '../record/secret-names.ts'
 import type { State } from '../state/index.ts'
+import type { Bodies } from '../record/index.ts'
+import type { Session } from '../session/index.ts'
+import { isInherited } from '../state/membership/members.ts'
+import type { Details, Member } from '../state/model.ts'
 import type { Part } from './part.ts'
 
 const NAMED_MAX = 20
+/** The newest ranks stand for their launch, so that a tick does not grow with the world size. */
+const MEMBERS_CHECKED = 64
+const OTHER_CONFIG =
+  'a launch continues this run with another config, and replaces its hyperparameters and the steps that it ' +
+  'logs again. If it is another training, start it with a rankzero run of its own'
 const DIFFERENT_NAMES =
   'the ranks of this job pass different names to init(), but they log to one run, and their values are ' +
   'merged. If they are separate trainings, call init(rank=0, world_size=1) in each'
@@ -20,6 +30,62 @@ export const differentNames = (state: State): Part => ({
     return isMixed && launch?.worldSize !== 1 ? [{ id: 'names', line: DIFFERENT_NAMES }] : []
   },
 })
+
+const openOf = (member: Member): Partial<Bodies['open']> => member.unpack().open ?? {}
+
+/** What a launch has passed to `init()` in vain, or in place of what another launch of its job passed. */
+export function overruledMetadata(state: State, session: Pick<Session, 'last' | 'isChanging'>): Part {
+  const notices = new Map<string, Notice>()
+  const tell = (id: string, line: string): unknown => notices.set(id, { id, line: printable(line) })
+  const checked = new WeakSet<Member>()
+  /** Of each rank, without `pool` members and children. */
+  const latest = new Map<Member['rank'], Member>()
+  const check = (member: Member, supervisor: Member | undefined): void => {
+    const { origin } = member.unpack()
+    const [open, before] = [openOf(member), latest.get(member.rank)]
+    latest.set(member.rank, member)
+    const isDecided = before !== undefined || origin.rank === 0
+    for (const part of isDecided ? (['project', 'name'] as const) : []) {
+      if ([undefined, session.last[part]].includes(open[part])) continue
+      tell(
+        part,
+        `the run keeps its ${part} '${session.last[part]}', so '${open[part]}' from init() is ignored`,
+      )
+    }
+    const configs = [open, before && openOf(before)].map((one) => one?.config)
+    if (!configs.includes(undefined) && !isDeepStrictEqual(configs[0], configs[1]))
+      tell('config', OTHER_CONFIG)
+    const { node, dir } = supervisor?.unpack().origin ?? origin
+    if (node === origin.node && dir !== origin.dir) {
+      tell(
+        'dir',
+        `the run is stored in ${dir}, not in ${origin.dir}. To change that, pass --dir to rankzero run`,
+      )
+    }
+  }
+  return {
+    get notices() {
+      return [...notices.values()]
+    },
+    tick() {
+      if (session.isChanging) return
+      const present = state.roster.recent
+        .slice(-MEMBERS_CHECKED)
+        .filter(({ index }) => index >= state.present.first)
+      for (const member of present.filter((one) => !checked.has(one) && one.unpack().open !== null)) {
+        checked.add(member)
+        const { role, jobRole, pool, shared, parent, meeting } = member.unpack().origin
+        if (role !== 'worker' || jobRole || pool || shared || parent || isInherited(member)) continue
+        const isSupervisor = ({ origin }: Details): boolean =>
+          origin.role === 'supervisor' && origin.meeting === meeting
+        check(
+          member,
+          present.find((one) => isSupervisor(one.unpack())),
+        )
+      }
+    },
+  }
+}
 
 /** The dotted names below `name` whose text has a redacted part. */
 function redactedIn(name: string, value: unknown): string[] {

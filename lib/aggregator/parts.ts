@@ -13,7 +13,7 @@ import { Announcer } from './announcer.ts'
 import { Diagnosis } from './diagnosis.ts'
 import { Forking } from './forking.ts'
 import { rewinder, summarizer, type LedgerTask } from './ledger-tasks.ts'
-import { differentNames, redactions } from './metadata-notices.ts'
+import { differentNames, overruledMetadata, redactions } from './metadata-notices.ts'
 import type { AggregatorOptions } from './options.ts'
 import type { Part } from './part.ts'
 import { Versions, type VersionsOptions } from './versions.ts'
@@ -57,6 +57,7 @@ export class Parts {
       { notices: history },
       newGaps(context),
       differentNames(state),
+      overruledMetadata(state, context.session),
       redactions(),
       summarizer(context),
       this.versions,

@@ -1,17 +1,26 @@
 /**
- * The file in which the loggers of one node say which runs of their job they have begun (rank/job.ts).
+ * The log of a job's launches and runs on this node (rank/placement.ts).
  *
  * One JSON line each, appended by one write, so that the order of the lines is the same for all who read it.
  * The supervisor reads it to know of each run; whoever ends the job on this node (supervisor or agent)
  * removes it. In shared memory only, also where journals are on a disk: that may hang, and nobody waits for
- * it here. Without the file all goes on: then a process that is started again counts its runs from the first.
+ * it here. Without the file, each launch takes itself for the first.
  */
-import { closeSync, constants, mkdirSync, openSync, readFileSync, statSync, writeSync } from 'node:fs'
+import {
+  closeSync, constants, mkdirSync, openSync, readdirSync, readFileSync, statSync, writeSync,
+} from 'node:fs'
 import { dirname, join } from 'node:path'
+import { wallMs } from '../base/clock.ts'
 import { whyNotOurs } from '../base/files.ts'
 import { isInMemory, shmDir } from './index.ts'
-import { JOB_RUNS_BYTES_MAX } from './limits.ts'
-import type { JobRun } from '../rank/index.ts'
+import { JOB_LOG_KEPT_MS, JOB_RUNS_BYTES_MAX } from './limits.ts'
+import { isRunning, removeFile } from './process.ts'
+import type { JobEvent, JobRun, RunClaim } from '../rank/index.ts'
+
+/** `start` is the `procStart` of `pid`, and `launch` is as in `JobRun`. */
+export type LoggedClaim =
+  Extract<JobEvent, RunClaim> & { pid: number; start: number; thread: number; launch: string }
+export type JobLine = LoggedClaim | JobRun | { trained: string; launch: string }
 
 const { O_WRONLY, O_APPEND, O_CREAT, O_NOFOLLOW } = constants
 
@@ -21,18 +30,21 @@ export function jobRunsPath(env: NodeJS.ProcessEnv, job: string): string {
 }
 
 /** In order; `launch`: of this one only. What cannot be read is nothing. */
-export function readJobRuns(path: string, launch?: string): JobRun[] {
+export function readJobLog(path: string, launch?: string): JobLine[] {
   try {
-    if (whyNotOurs(dirname(path)) !== null || statSync(path).size > JOB_RUNS_BYTES_MAX) return []
-    return readFileSync(path, 'utf8').split('\n').flatMap(parsed)
+    if (whyNotOurs(dirname(path)) !== null) return []
+    return readFileSync(path).toString('utf8', 0, JOB_RUNS_BYTES_MAX).split('\n').flatMap(parsed)
       .filter((one) => launch === undefined || one.launch === launch)
   } catch {
     return []
   }
 }
 
+export const readJobRuns = (path: string, launch?: string): JobRun[] =>
+  readJobLog(path, launch).filter((line) => 'meeting' in line)
+
 /** Never throws: where it cannot be written, nobody reads it. */
-export function addJobRun(path: string, one: JobRun): void {
+export function addToJobLog(path: string, one: JobLine): void {
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
     if (whyNotOurs(dirname(path)) !== null) return
@@ -47,13 +59,37 @@ export function addJobRun(path: string, one: JobRun): void {
   }
 }
 
-/** Half written by a killed process, or of another version: not a line. */
-function parsed(line: string): JobRun[] {
+/** Whether a live rank has yet to end its run, so that others of its launch may still come. */
+function isInUse(path: string): boolean {
+  const ended = new Set(readJobRuns(path).flatMap(({ claim, exit }) => exit == null ? [] : [claim]))
+  return readJobLog(path).some((one) =>
+    'home' in one && one.world > 1 && !ended.has(one.claim) && isRunning(one.pid, one.start))
+}
+
+/**
+ * For an agent that leaves a node without a supervisor. One on another node may start a further launch here,
+ * and never says when it ends, so its log stays until a later agent finds it expired.
+ */
+export function releaseJobLog(path: string, hasRemoteSupervisor: boolean): void {
+  if (!hasRemoteSupervisor && !isInUse(path)) removeFile(path)
   try {
-    const one = JSON.parse(line) as Partial<JobRun>
-    const isWhole = typeof one.base === 'string' && typeof one.meeting === 'string'
-      && Number.isSafeInteger(one.nth) && Number.isSafeInteger(one.rank) && Number.isSafeInteger(one.pid)
-    return isWhole ? [one as JobRun] : []
+    for (const name of readdirSync(dirname(path)).filter((one) => one.endsWith('.runs'))) {
+      const other = join(dirname(path), name)
+      if (wallMs() - statSync(other).mtimeMs > JOB_LOG_KEPT_MS && !hasLiveProcess(other)) removeFile(other)
+    }
+  } catch {
+    // Another agent is doing the same.
+  }
+}
+
+const hasLiveProcess = (path: string): boolean =>
+  readJobLog(path).some((one) => 'home' in one && isRunning(one.pid, one.start))
+
+/** A full file system may cut a line short. */
+function parsed(line: string): JobLine[] {
+  try {
+    const one = JSON.parse(line) as JobLine
+    return typeof one.launch === 'string' ? [one] : []
   } catch {
     return []
   }

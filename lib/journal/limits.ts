@@ -28,3 +28,5 @@ export const RECORD_BYTES_MAX = MiB
 export const LAYOUT_NAMES_MAX = 65_536
 /** What loggers of one node say they have begun: far more than any job writes; a larger file is not read. */
 export const JOB_RUNS_BYTES_MAX = 16 * MiB
+/** How long (ms) a node remembers the launches of a job whose supervisor is on another node. */
+export const JOB_LOG_KEPT_MS = 7 * 24 * 3_600_000

@@ -16,8 +16,16 @@ export function procStart(pid: number): number {
   return statOf(pid)?.start ?? 0
 }
 
-/** False for a zombie, too. */
-export const isRunning = (pid: number): boolean => /^[^ZX]/.test(statOf(pid)?.state ?? '')
+/** False for a zombie, too. `start`: its `procStart`; without /proc that is 0, and the PID must do. */
+export function isRunning(pid: number, start: number): boolean {
+  const stat = statOf(pid)
+  if (start !== 0) return stat?.start === start && /^[^ZX]/.test(stat.state)
+  try {
+    return process.kill(pid, 0)
+  } catch {
+    return false
+  }
+}
 
 /** Inode of our pid namespace, 0 when unknown. */
 export const pidNamespace = (): number => namespaceInode('pid')

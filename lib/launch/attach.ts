@@ -37,6 +37,8 @@ export interface Attached {
   provisional?: Provisional
   /** From the supervisor's flags, for a run that the supervisor did not open under them. */
   labels?: { key: string; name?: string }
+  /** When this job was admitted (ms), if the run's earlier jobs have started further runs. */
+  stagesSince?: number
 }
 
 type Answer = Attached | { error: { code: ErrorCode; message: string; remedy: string } }
@@ -118,7 +120,7 @@ function call({ cli, env }: DaemonPlace, args: readonly string[], signal: AbortS
 
 /** Tells init() what the supervisor found, which saves each rank a look-up. */
 export const attachedVariable = (attached: Attached, role?: string | null): string => {
-  const { run, key, resumed, lastStep, continuation, provisional } = attached
+  const { run, key, resumed, lastStep, continuation, provisional, stagesSince } = attached
   return JSON.stringify({
     role: role ?? DEFAULT_ROLE,
     key,
@@ -127,5 +129,6 @@ export const attachedVariable = (attached: Attached, role?: string | null): stri
     continuation,
     run,
     provisional,
+    stagesSince,
   })
 }

@@ -55,7 +55,9 @@ export function childEnv(env: Env, facts: ChildFacts): Env {
     child['PYTHONPATH'] = env['PYTHONPATH'] ? `${env['PYTHONPATH']}${delimiter}${facts.python}` : facts.python
   }
   // First, so that Python finds it before anybody else's.
+  delete child['RANKZERO_STARTUP']
   if (facts.taker !== null) {
+    child['RANKZERO_STARTUP'] = facts.taker
     child['PYTHONPATH'] = [facts.taker, child['PYTHONPATH']].filter(Boolean).join(delimiter)
   }
   return child

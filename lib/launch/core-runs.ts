@@ -3,8 +3,8 @@
  * COMMAND goes on. Pure.
  *
  * In: what the loggers of this node say they have begun and ended (rank/job.ts). Out: the runs, in order.
- * Invariants: a run is over only when nobody of this node who may still log to it lives; the newest run of
- * the job stays open until COMMAND is over or its processes begin another, since they may be started again.
+ * Invariants: a run is over only when nobody of this node who may still log to it lives; the first launch's
+ * newest run stays open until COMMAND is over, since a later launch may continue it.
  */
 import { JOIN_TIMEOUT_MS } from '../base/limits.ts'
 import type { JobRun } from '../rank/index.ts'
@@ -13,6 +13,10 @@ export interface RunOfJob {
   meeting: string
   /** Process ids of those who log to it, with their present place: none of them goes back. */
   pids: number[]
+  /** No other node takes part. */
+  isLocal: boolean
+  /** It has finished, in a job of several runs. How that job ends says nothing about it. */
+  isSettled: boolean
   over: boolean
 }
 
@@ -26,42 +30,56 @@ export interface RunsFacts {
   hasFailed?: boolean
 }
 
+interface Seen {
+  first: JobRun
+  /** The last line of each process and of each rank. */
+  byPid: Map<number, JobRun>
+  byRank: Map<number, JobRun>
+  /** The number of its last line. */
+  lastAt: number
+}
+
 /** The ranks that have begun the job's first run all log to another one than the supervisor opened. */
 export function isDiverted(lines: readonly JobRun[], job: string): boolean {
   const first = lines.filter(({ base, nth, meeting }) => base === job && nth === 0 && meeting !== '')
   return first.length > 0 && first.every(({ meeting }) => meeting !== job)
 }
 
-/** The process has ended this run and then begun another, as the trials of a search do. */
-function beginsAnother(lines: readonly JobRun[], pid: number, meeting: string): boolean {
-  const last = lines.findLastIndex((one) => one.pid === pid && one.meeting === meeting)
-  return lines[last]!.exit != null &&
-    lines.slice(last + 1).some((one) => one.pid === pid && one.meeting !== '' && one.exit == null)
+/** The runs, and for each base the highest run number of each process. */
+function index(lines: readonly JobRun[]): { runs: Seen[]; reached: Map<string, Map<number, number>> } {
+  const [runs, reached] = [new Map<string, Seen>(), new Map<string, Map<number, number>>()]
+  for (const [at, line] of lines.entries()) {
+    const run = runs.get(line.meeting) ?? { first: line, byPid: new Map(), byRank: new Map(), lastAt: at }
+    run.byPid.set(line.pid, line)
+    run.byRank.set(line.rank, line)
+    run.lastAt = at
+    runs.set(line.meeting, run)
+    const ofBase = reached.get(line.base) ?? new Map<number, number>()
+    reached.set(line.base, ofBase.set(line.pid, Math.max(line.nth, ofBase.get(line.pid) ?? 0)))
+  }
+  return { runs: [...runs.values()], reached }
 }
 
-export function runsOf(lines: readonly JobRun[], facts: RunsFacts): RunOfJob[] {
-  const begun = lines.filter(({ meeting, exit }) => meeting !== '' && exit == null)
-  const hasEnded = (pid: number, meeting: string): boolean =>
-    lines.some((one) => one.pid === pid && one.meeting === meeting && one.exit != null)
-  const isGone = (pid: number, meeting: string): boolean => hasEnded(pid, meeting) || !facts.isAlive(pid)
-  return [...new Set(begun.map(({ meeting }) => meeting))].map((meeting) => {
-    const members = begun.filter((one) => one.meeting === meeting)
-    const { base, nth } = members[0]!
-    const pids = [...new Set(members.map(({ pid }) => pid))]
-    const others = begun.filter((one) => one.base === base && one.meeting !== meeting)
-    const isNewest = !others.some((one) => one.nth > nth)
-    const isComing = others.some((one) =>
-      one.nth < nth && !others.some(({ pid, nth: at }) => pid === one.pid && at > nth)
-      && !pids.includes(one.pid) && facts.isAlive(one.pid))
-    const ranks = new Set(members.map(({ rank }) => rank)).size
-    const isWhole = nth > 0 || ranks >= members[0]!.world || facts.ageOf(meeting) >= JOIN_TIMEOUT_MS
-    const hasMovedOn = base === facts.job && pids.every((pid) => beginsAnother(lines, pid, meeting))
-    // A program with an experiment of its own is over with its process.
-    const mayEnd = base !== facts.job || !isNewest || hasMovedOn
-    // How a script of several runs exits says nothing about one that has finished before.
-    const isSpared = facts.hasFailed === true && (nth > 0 || hasMovedOn) && pids.every((pid) =>
-      lines.some((one) => one.pid === pid && one.meeting === meeting && one.exit === 0))
-    const over = isSpared || (mayEnd && isWhole && !isComing && pids.every((pid) => isGone(pid, meeting)))
-    return { meeting, pids, over }
+export function runsOf(all: readonly JobRun[], facts: RunsFacts): RunOfJob[] {
+  const lines = all.filter(({ meeting }) => meeting !== '')
+  const { runs, reached } = index(lines)
+  const lastBegunAt = lines.findLastIndex(({ exit }) => exit == null)
+  const isOpen = ({ byPid }: Seen): boolean =>
+    [...byPid.values()].some(({ pid, exit }) => exit == null && facts.isAlive(pid))
+  const open = new Set(runs.filter(isOpen))
+  return runs.map((run) => {
+    const { meeting, base, nth, world, local = false } = run.first
+    const [others, ranks] = [[...reached.get(base) ?? []], [...run.byRank.values()]]
+    const isNewest = others.every(([, at]) => at <= nth)
+    const isComing = others.some(([pid, at]) => at < nth && facts.isAlive(pid))
+    const isWhole = nth > 0 || ranks.length >= world || facts.ageOf(meeting) >= JOIN_TIMEOUT_MS
+    const isFollowed = lastBegunAt > run.lastAt
+    // If a rank of the last launch was killed, the exit status of COMMAND may be all that tells how.
+    const needsExit = !isFollowed && open.size === 0 && ranks.some(({ exit }) => exit == null)
+    const mayEnd = !isNewest || (base !== facts.job && !needsExit)
+    const isOneOfSeveral = nth > 0 || base !== facts.job || run.lastAt < lines.length - 1
+    const isSettled = isOneOfSeveral && !open.has(run) && ranks.every(({ exit }) => exit === 0)
+    const over = (facts.hasFailed === true && isSettled) || (mayEnd && isWhole && !isComing && !open.has(run))
+    return { meeting, pids: [...run.byPid.keys()], isLocal: local, isSettled, over }
   })
 }

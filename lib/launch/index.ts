@@ -61,7 +61,8 @@ export async function supervise(given: SuperviseOptions): Promise<number> {
     const before = run.guest ? await leftBefore({ env, dir, meeting: run.meeting }) : new Set<string>()
     const again = among.again || opening.resume !== null
     const own = part.kind === 'new' ? withoutOwner(opening) : opening
-    job = new Job(own, run, place, { ...among, again, isResumed: attached?.resumed === true }, before)
+    const [isResumed, hasStages] = [attached?.resumed === true, attached?.stagesSince !== undefined]
+    job = new Job(own, run, place, { ...among, again, isResumed, hasStages }, before)
     heard = (one) => job?.heard(one)
     await job.start()
     if (early !== null) job.heard(early)

@@ -1,4 +1,4 @@
-import { constants } from 'node:os'
+import { constants, hostname } from 'node:os'
 import { join } from 'node:path'
 import { jsonAside, ask } from '../base/subprocess.ts'
 import { statusPath } from '../ledger/run-paths.ts'
@@ -91,6 +91,8 @@ export interface JobPlace {
   /** What the run had before is no other job's: its meeting is its own, or it is gone on with. */
   again: boolean
   isResumed?: boolean
+  /** Earlier jobs of that run have started further runs. */
+  hasStages?: boolean
   sizes: Sizes
 }
 
@@ -142,8 +144,8 @@ export class Job {
     this.log = this.openLog()
     this.runs = new Runs({
       job: run.meeting, path: jobRunsPath(options.env, run.meeting), dir: options.dir,
-      first: this.log, launch: supervisorMark(), open: (meeting) => this.logOf(meeting),
-      isResumed: among.isResumed, onWithdrawn: (other) => this.withdrawn(other),
+      first: this.log, launch: supervisorMark(), open: (meeting, isLocal) => this.logOf(meeting, isLocal),
+      isResumed: among.isResumed, hasStages: among.hasStages, onWithdrawn: (other) => this.withdrawn(other),
     })
     startAgent(place, run.meeting, run.run)
     this.naming = setInterval(() => this.learnName(), RUN_NAME_POLL_MS)
@@ -214,6 +216,7 @@ export class Job {
     const code = statusOf(outcome, constants.signals)
     try {
       await this.batchAsked
+      await this.reportUntaken(code)
       for (const event of this.loadFailures.take(true)) this.runs.note(event)
       this.runs.end({ ...commandExit(exits, this.launcher), ...this.podPatience() }, code)
       const until = monotonicMs() + this.patienceMs()
@@ -228,6 +231,27 @@ export class Job {
       this.runs.close()
     }
     return code
+  }
+
+  /** Otherwise an empty run reads `finished`, while the real tracker has the data. */
+  private async reportUntaken(code: number): Promise<void> {
+    const { take } = this.options
+    if (take.length === 0 || this.run.guest) return
+    const reason = this.loadFailures.whyNothingTaken(this.runs.hasLogger || code !== 0)
+    if (reason === null || await this.mayLogElsewhere()) return
+    for (const name of take) {
+      const check = `--take ${name.replace(/\+$/, '')}`
+      say(`${check} recorded nothing: ${reason}`)
+      this.runs.note({ type: 'check-off', check, reason })
+    }
+  }
+
+  /** Processes on other nodes, and members of a pool, leave no trace in the job's log. */
+  private async mayLogElsewhere(): Promise<boolean> {
+    const { dir, secretFile } = this.run
+    if (dir === null || (this.runs.hasLogger && !secretFile)) return false
+    const status = await jsonAside<RunStatus>(statusPath(dir))
+    return status?.members.some(({ host, pool }) => host !== hostname() || pool) === true
   }
 
   /** The last run is the one that COMMAND's exits are about. */
@@ -249,6 +273,8 @@ export class Job {
       const name = one.run
       if (name === null) continue
       const status = await awaitEnd(async () => join(dir, name), left(), one.meeting)
+      // A sweep may end its runs faster than they are stored. After a signal, the time is not ours to extend.
+      if (status?.state === 'ended' && signal === null) until = monotonicMs() + this.patienceMs()
       const own = one === later.at(-1) ? exits : []
       this.findings.finish(one.meeting, status)
       report({ run: name, dir, status, exits: own, signal: null, failedBefore: null, meeting: one.meeting })
@@ -268,8 +294,9 @@ export class Job {
   private withdrawn(other: string): void {
     if (this.run.guest) return
     const kept = this.console === null ? '' : `; this job's output is saved with run ${this.named}`
-    say(`the script logs to run ${other}, so run ${this.named} is not continued${kept}. `
-      + 'To open the right run from the start, pass --project and --key to rankzero run')
+    const why = this.among.hasStages ? 'That run holds another stage of the job'
+      : 'To open the right run from the start, pass --project and --key to rankzero run'
+    say(`the script logs to run ${other}, so run ${this.named} is not continued${kept}. ${why}`)
   }
 
   /** Of the supervisors of a job, only the head's prints, so that it knows at exit what is left. */
@@ -351,10 +378,14 @@ export class Job {
   }
 
   /** Our journal in a run of this job. @throws RankzeroError JOURNAL when no place takes one. */
-  private logOf(meeting: string): EventLog {
-    const { env, dir, cli, nproc, overflowCap } = this.options
-    const { run, meeting: job, guest } = this.run
-    const { supervisors, sizes, again, rendezvous } = this.among
+  private logOf(meeting: string, isLocal = false): EventLog {
+    const { dir, cli, nproc, overflowCap } = this.options
+    const { run, meeting: job } = this.run
+    // No other node would start the aggregator of a run that only this one knows.
+    const env = isLocal ? { ...this.options.env, RANKZERO_HEAD: undefined } : this.options.env
+    const guest = this.run.guest && !isLocal
+    const alone = { sizes: { worldSize: 1, localWorldSize: 1 }, rendezvous: undefined }
+    const { supervisors, sizes, again, rendezvous } = { ...this.among, ...isLocal && alone }
     const isFirst = meeting === job
     return new EventLog({
       jobRole: this.options.role ?? undefined,

@@ -6,14 +6,32 @@ import { JSON_FILE_BYTES_MAX } from '../base/limits.ts'
 import { shmDir } from '../journal/index.ts'
 import type { SupervisorEvent } from '../record/index.ts'
 
+/** This file is no failure: a process has imported a tracker of `--take`. */
+const IMPORTED = 'imported'
+
 export class LoadFailures {
   /** One file per part. They stay until the job ends, so that no later process repeats the warning. */
   readonly #folder: string
-  readonly #taken = new Set<string>()
+  readonly #taken = new Set([IMPORTED])
 
   /** @param supervisor The value of RANKZERO_SUPERVISOR. */
   constructor(supervisor: string) {
     this.#folder = join(shmDir({}), `${supervisor}.off`)
+  }
+
+  /**
+   * Null if `--take` has worked, or if a process has reported why not. Call it before the last `take`.
+   * @param isExplained A run was started, or the job has failed before that.
+   */
+  whyNothingTaken(isExplained: boolean): string | null {
+    const names =
+      existsSync(this.#folder) && whyNotOurs(this.#folder) === null ? readdirSync(this.#folder) : []
+    if (names.some((name) => name.startsWith('--take')) || (names.includes(IMPORTED) && isExplained))
+      return null
+    return (
+      'no process started a run through the intercepted module. If the script replaces PYTHONPATH, install ' +
+      'rankzero in its environment, or keep the old value: PYTHONPATH="$PYTHONPATH:."'
+    )
   }
 
   /** @param isLast The job has exited, so a file without its newline will not be completed. */

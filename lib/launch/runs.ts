@@ -25,12 +25,14 @@ export interface RunsOptions {
   first: EventLog | null
   /** The first run has the history of earlier jobs. */
   isResumed?: boolean
+  /** So may the later ones. */
+  hasStages?: boolean
   /** `supervisorMark()`: what others have begun is no business of ours. */
   launch: string
   /** Called with the run that the script logs to in place of the resumed one. */
   onWithdrawn?: (run: string) => void
   /** @throws RankzeroError JOURNAL when no place takes a journal. */
-  open: (meeting: string) => EventLog
+  open: (meeting: string, isLocal: boolean) => EventLog
 }
 
 /** A run after the first, or beside it. */
@@ -75,14 +77,15 @@ export class Runs {
       job, hasFailed, isAlive: (pid) => isAlive(pid),
       ageOf: (meeting) => now - (this.later.get(meeting)?.seenAt ?? this.#begunAt),
     })
-    for (const { meeting, over } of this.#known) {
+    for (const { meeting, over, isLocal } of this.#known) {
       if (meeting === job) {
         if (over && !this.#firstOver) first?.end(0)
         this.#firstOver ||= over
         continue
       }
-      const isResumed = diverted && this.later.size === 0
-      const run = this.later.get(meeting) ?? this.#begin(meeting, now)
+      const isStage = this.#options.hasStages === true && !this.later.has(meeting)
+      const isResumed = isStage || (diverted && this.later.size === 0)
+      const run = this.later.get(meeting) ?? this.#begin(meeting, now, isLocal)
       // How its earlier jobs ended counts only up to this event.
       if (isResumed && this.#started !== null) run?.log.note(...this.#started)
       if (run === null || !over || run.over) continue
@@ -92,13 +95,21 @@ export class Runs {
     this.name()
   }
 
+  /** Whether a process on this node has called `init()`. */
+  get hasLogger(): boolean {
+    return readJobRuns(this.#options.path, this.#options.launch).length > 0
+  }
+
   started(event: SupervisorEvent): void {
     this.#started = [event, wallMs()]
     this.#options.first?.note(...this.#started)
   }
 
   note(event: SupervisorEvent, at?: number): void {
-    for (const log of this.#open()) log.note(event, at)
+    if (event.type === 'signal' && this.#open().length > 0) this.look()
+    const settled = this.#known.filter(({ isSettled }) => isSettled && event.type === 'signal')
+      .map(({ meeting }) => this.later.get(meeting)?.log ?? this.#options.first)
+    for (const log of this.#open()) if (!settled.includes(log)) log.note(event, at)
   }
 
   /** A worker is gone: that is said in the run that it was in. */
@@ -153,10 +164,11 @@ export class Runs {
     return first === null || this.#firstOver ? later : [first, ...later]
   }
 
-  #begin(meeting: string, now: number): LaterRun | null {
+  #begin(meeting: string, now: number, isLocal: boolean): LaterRun | null {
     if (this.#options.first === null) return null
     try {
-      const run = { meeting, log: this.#options.open(meeting), seenAt: now, run: null, over: false }
+      const log = this.#options.open(meeting, isLocal)
+      const run = { meeting, log, seenAt: now, run: null, over: false }
       this.later.set(meeting, run)
       return run
     } catch (error) {

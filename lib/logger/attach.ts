@@ -31,6 +31,8 @@ export interface Attached {
   continuation?: Continuation | undefined
   /** The key and name that `rankzero run` was given, if it did not open this run under them. */
   labels?: { key: string; name?: string } | undefined
+  /** See `Attached` in launch/attach.ts. */
+  stagesSince?: number | undefined
 }
 
 export interface Request {
@@ -55,18 +57,31 @@ interface Answer extends Partial<Attached> {
 /** @throws RankzeroError if the resume mode cannot be satisfied. */
 export function attach(request: Request, say: (line: string) => void): Attached {
   const { env, where, mode } = request
-  let answer = fromSupervisor(request)
-  if (answer === null && (mode !== undefined || (isFirst(where) && mayContinue(env)))) {
-    try {
-      answer = ask(env, argumentsOf(request))
-    } catch (error) {
-      if (!(error instanceof RankzeroError) || REFUSALS.includes(error.code) || mode === 'must') throw error
-      say(
-        `cannot look up the run to resume: ${error.message}. ` +
-          `Steps start at 0, and the values may go to a new run. ${error.remedy}`,
-      )
+  const told = fromSupervisor(request)
+  const mustAsk = told === null && (mode !== undefined || (isFirst(where) && mayContinue(env)))
+  return mustAsk ? askForRun(request, say) : attachedOf(told, request)
+}
+
+/** @param flags Further options of the command. @throws RankzeroError as `attach` does. */
+export function askForRun(request: Request, say: (line: string) => void, flags: object = {}): Attached {
+  try {
+    return attachedOf(ask(request.env, argumentsOf(request, flags)), request)
+  } catch (error) {
+    if (!(error instanceof RankzeroError) || REFUSALS.includes(error.code) || request.mode === 'must') {
+      throw error
     }
+    say(
+      `cannot look up the run to resume: ${error.message}. ` +
+        `Steps start at 0, and the values may go to a new run. ${error.remedy}`,
+    )
+    return attachedOf(null, request)
   }
+}
+
+export const toldBySupervisor = (request: Request): Attached =>
+  attachedOf(objectOf(request.env.RANKZERO_ATTACHED), request)
+
+function attachedOf(answer: Answer | null, { where }: Request): Attached {
   return {
     meeting: answer?.meeting ?? where.meeting,
     run: answer?.run ?? null,
@@ -74,6 +89,7 @@ export function attach(request: Request, say: (line: string) => void): Attached 
     lastStep: answer?.lastStep ?? null,
     continuation: answer?.continuation,
     labels: answer?.labels,
+    stagesSince: answer?.stagesSince,
   }
 }
 
@@ -98,7 +114,7 @@ function fromSupervisor({ env, identity, where, settings, mode }: Request): Answ
   return mode === (told.resumed ? 'never' : 'must') ? null : told
 }
 
-function argumentsOf({ env, identity, where, settings, mode }: Request): string[] {
+function argumentsOf({ env, identity, where, settings, mode }: Request, flags: object): string[] {
   const { key, dir } = settings
   const options = {
     dir,
@@ -111,6 +127,7 @@ function argumentsOf({ env, identity, where, settings, mode }: Request): string[
     project: projectOf(settings),
     role: identity.role,
     resume: mode ?? (env.RANKZERO_RESUME || null),
+    ...flags,
   }
   const given = Object.entries(options).flatMap(([name, value]) =>
     value == null ? [] : `--${name}=${value}`,

@@ -94,6 +94,7 @@ function settle(one: Delivery, line?: WaitingLine): boolean {
 }
 
 function free(one: Delivery, warning: string): void {
+  one.keeper.announce(runIdOf(one))
   if (warning !== '') one.say(warning)
   if (warning !== '' || one.isFirst) one.keeper.reportFullDisk()
   one.pod?.end()
@@ -112,25 +113,29 @@ function timeoutWarning(one: Delivery): string {
       + `background; if this container stops first, finish it with: rankzero sync --all --dir ${dir}`
 }
 
-/** Until all runs are settled, or the exit timeout is over; then it says what is left. */
+/** Until all runs are settled, or none has for the exit timeout; then it says what is left. */
 export function waitForAll(): void {
   closeEndedRun()
-  const begun = monotonicMs()
+  let begun = monotonicMs()
   let left = waiting.splice(0)
   for (const { mark } of left) mark?.beginExit(wallMs())
   const line = new WaitingLine(left.some(({ isFirst }) => isFirst))
   for (;;) {
-    const waited = monotonicMs() - begun
+    const [waited, before] = [monotonicMs() - begun, left.length]
     left = left.filter((one) => {
       if (settle(one, line)) return false
       const isLate = waited >= one.timeoutMs
-      if (!isLate && ackedIn(one.path) !== null) one.keeper.ensure(wallMs())
       if (!isLate && one.keeper.canDeliver) return true
       line.clear()
       free(one, isLate ? timeoutWarning(one) : '')
       return false
     })
     if (left.length === 0) return
+    if (left.length < before) begun = monotonicMs()
+    // One agent serves all runs of a job.
+    const undelivered = left.filter(({ path }) => ackedIn(path) !== null).reverse()
+    const oldest = new Map(undelivered.map(({ keeper }) => [keeper.job, keeper]))
+    for (const keeper of oldest.values()) keeper.ensureClosed()
     const records = left.reduce((sum, one) => sum + leftOf(one), 0)
     const what = records > 0 ? `${records} records are still to be delivered` : 'waiting for the run to end'
     const restMs = greatest(left.map(({ timeoutMs }) => timeoutMs)) - waited

@@ -6,13 +6,11 @@
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { monotonicMs, sleepSync, wallMs } from '../base/clock.ts'
-import { AGENT } from '../journal/format.ts'
-import { agentCellIn } from '../journal/owner-header.ts'
+import { monotonicMs, sleepSync } from '../base/clock.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import { closeEndedRun } from './after-end.ts'
 import type { AgentKeeper } from './keeper.ts'
-import { BEAT_STALE_MS, LOGGER_TICK_MS, READ_OWN_POLL_MS, READ_OWN_RUNS } from './limits.ts'
+import { LOGGER_TICK_MS, READ_OWN_POLL_MS, READ_OWN_RUNS } from './limits.ts'
 
 export interface EndedRun {
   /** The path of its journal, which the agent removes once everything is stored. */
@@ -24,7 +22,7 @@ export interface EndedRun {
   run: string | null
   /** No other process keeps the run open, so its final status follows at once. */
   isAlone: boolean
-  keeper: Pick<AgentKeeper, 'canDeliver' | 'ensure'>
+  keeper: Pick<AgentKeeper, 'canDeliver' | 'ensureClosed'>
   timeoutMs: number
   say: (line: string) => void
 }
@@ -47,8 +45,7 @@ export function addEndedRun(run: EndedRun, watch: boolean): void {
 /** Returns the runs that are on their way, and starts an agent if none serves the oldest. */
 function deliver(): EndedRun[] {
   const pending = unread.filter(({ keeper, journal }) => keeper.canDeliver && existsSync(journal))
-  const beat = pending[0] === undefined ? null : agentCellIn(pending[0].journal, AGENT.beat)
-  if (beat !== null && Math.abs(wallMs() - beat) >= BEAT_STALE_MS) pending[0]!.keeper.ensure(wallMs())
+  pending[0]?.keeper.ensureClosed()
   return pending
 }
 

@@ -18,12 +18,14 @@ import { readFacts, withoutEndedRun, withSupervisorAbove } from './facts.ts'
 import { findParent, forkRequest } from './fork.ts'
 import { parseMesh } from './mesh.ts'
 import { givenConfig, openChild, openWorker, type Who } from './opening.ts'
+import { placementNote } from './placement-notes.ts'
 import { plain } from './plain.ts'
 import { resumeRequest } from './resuming.ts'
 import { isDisabled, readSettings } from './settings.ts'
 import { SilentRun } from './silent-run.ts'
+import { stageOf } from './stages.ts'
 import type { InitOptions, Run } from './types.ts'
-import { isFirst, OF_FIRST_RUN, programOf, trialOf, whereTo, type Where } from './where.ts'
+import { environmentOf, isFirst, programOf, trialOf, whereTo, type Where } from './where.ts'
 import { sayLine } from './worker-run.ts'
 
 const SEPARATE =
@@ -98,10 +100,10 @@ function start(options: InitOptions): Run {
   const me = { ...withMesh(who, options), env: withoutEndedRun(env, dir, say) }
   const key = sharedKey(me, options)
   const where = whereTo(me, owner, key)
-  if (!where.isTaken) return begin(me, where, options)
+  if (where.verdict !== 'key') return begin(me, where, options)
   // As a second rank 0 its values would be rejected.
   const pooled: Who = { ...me, identity: { ...identity, pool: true, source: ARGUMENT } }
-  return begin(pooled, whereTo(pooled, owner, key), options)
+  return begin(pooled, where, options)
 }
 
 const withMesh = (who: Who, { mesh }: InitOptions): Who =>
@@ -159,22 +161,12 @@ function childOf(who: Who, owner: Owner, options: InitOptions): Run {
 
 function begin(who: Who, where: Where, options: InitOptions): Run {
   const { identity, say } = who
-  const env = { ...who.env }
-  if (!isFirst(where)) for (const name of OF_FIRST_RUN) delete env[name]
-  if (where.isTrial) delete env.RANKZERO_HEAD
-  if (where.isTrial && identity.role) {
-    say(`another live process is rank 0 of role '${identity.role}', so this one logs to a separate run. `
-      + "To merge them, pass rank: 'auto', or a rank and worldSize.")
-  }
+  const env = environmentOf(where, who.env, identity)
   const settings = readSettings(options, env, say)
   if (where.alone) {
     say(`cannot determine which run this rank belongs to (world size ${identity.worldSize}), `
       + 'so it logs to a separate run. Start the ranks with rankzero run, '
       + 'or set MASTER_ADDR and MASTER_PORT for all of them.')
-  }
-  if (where.cameBefore) {
-    say('another process with this rank already logged to this run, so values at the same step '
-      + 'overwrite each other. For separate runs, give each process a name: init({ name }).')
   }
   if (identity.source !== ARGUMENT) tellTooLarge(identity, say)
   if (identity.rank === 0 && identity.source !== ARGUMENT) tellConflicts(identity, say)
@@ -182,9 +174,23 @@ function begin(who: Who, where: Where, options: InitOptions): Run {
   const fork = forkRequest(options, isFirst(where) ? env : {})
   // Before `attach`, which may create the run.
   const parent = findParent(fork, env, settings.dir, resume.resume !== undefined)
-  const found = attach({ env, identity, where, settings, mode: resume.resume }, say)
+  const asked = { env, identity, where, settings, mode: resume.resume }
+  const found = attach(asked, say)
+  const stage = stageOf(asked, namedOf({ ...options, key: null }), found)
+  const hasOwnKey = isFirst(where) ? options.key != null : settings.key.value !== null
+  const other = hasOwnKey || (fork !== null && !isFirst(where)) ? null : stage.find(say)
+  const note = placementNote(where.verdict, identity.role)
+  if (note !== undefined && (isFirst(where) || !(other ?? found).resumed)) say(note)
+  if (other !== null) {
+    const later = { ...where, meeting: other.meeting }
+    const own = environmentOf(later, env, identity)
+    const opening = { request: stage.fields, found: other }
+    const named = readSettings(options, own, () => {})
+    return openWorker({ ...who, env: own }, later, named, options, opening, close)
+  }
   if (parent instanceof Error && !found.resumed) throw parent
-  const request = { ...resume, ...fork, forkFrom: parent instanceof Error ? undefined : parent }
+  const forkFrom = parent instanceof Error ? undefined : parent
+  const request = { ...resume, ...fork, forkFrom, ...stage.fields }
   const place = { ...where, meeting: found.meeting }
   return openWorker({ ...who, env }, place, settings, options, { request, found }, close)
 }

@@ -1,10 +1,13 @@
 /** Keeps an agent running for this journal: looks at its beat, starts one when there is none. */
 import { existsSync } from 'node:fs'
-import { dirname } from 'node:path'
+import { dirname, join } from 'node:path'
+import { wallMs } from '../base/clock.ts'
 import { AGENT_START_PAUSE_MS_MAX, BEAT_STALE_MS } from './limits.ts'
 import { diskFaultText, readDiskFault } from '../journal/disk-fault.ts'
 import { isInMemory, shmDir, type JournalWriter } from '../journal/index.ts'
 import { noticesPath, takeNotices } from '../journal/notices.ts'
+import { AGENT } from '../journal/format.ts'
+import { agentCellIn } from '../journal/owner-header.ts'
 import { spawnDaemon } from '../daemon/spawn.ts'
 
 export interface KeeperOptions {
@@ -17,6 +20,8 @@ export interface KeeperOptions {
   /** When the first agent may be started (ms, wall clock): later where somebody else is expected to do it. */
   firstStartAt: number
   say: (line: string) => void
+  /** Prints where the run is; absent where a supervisor or another rank does. */
+  announce?: ((line: string) => void) | undefined
 }
 
 export class AgentKeeper {
@@ -25,10 +30,16 @@ export class AgentKeeper {
   #startedAt = -Infinity
   #pause = 0
   #told = false
+  #announce: KeeperOptions['announce']
 
   constructor(journal: JournalWriter, options: KeeperOptions) {
     this.#journal = journal
     this.#options = options
+    this.#announce = options.announce
+  }
+
+  get job(): string {
+    return this.#options.meeting
   }
 
   /** Whether anybody could deliver what is in the journal while this process waits. */
@@ -59,6 +70,19 @@ export class AgentKeeper {
    */
   look(now: number): void {
     if (now >= this.#options.firstStartAt && this.#journal.path !== '') this.ensure(now)
+    if (this.#announce !== undefined) this.announce(this.#journal.runId())
+  }
+
+  announce(run: string | null): void {
+    if (run === null) return
+    this.#announce?.(`run ${run} is stored in ${join(this.#options.dir, run)}`)
+    this.#announce = undefined
+  }
+
+  /** As `ensure`, for a closed journal, whose copy in this process keeps its last heartbeat. */
+  ensureClosed(): void {
+    const beat = agentCellIn(this.#journal.path, AGENT.beat)
+    if (beat !== null && Math.abs(wallMs() - beat) >= BEAT_STALE_MS) this.ensure(wallMs())
   }
 
   /** As `look`, without waiting for somebody else to do it. */

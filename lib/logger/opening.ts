@@ -22,12 +22,12 @@ import { findSetting } from '../config/find.ts'
 import type { Runtime } from '../record/provenance.ts'
 import { setOpenRun } from './project.ts'
 import type { ResumeRequest } from './resuming.ts'
-import type { NamedSettings } from './settings.ts'
+import { readSettings, type NamedSettings } from './settings.ts'
 import { loadedSources, SOURCES_MAX } from './sources.ts'
 import type { InitOptions } from './types.ts'
 import { warmUp } from './warm-up.ts'
 import { isFirst, tellRun, type Caller, type Where } from './where.ts'
-import { WorkerRun } from './worker-run.ts'
+import { sayLine, WorkerRun } from './worker-run.ts'
 
 /** This process, as it was found at init(). */
 export interface Who extends Caller {
@@ -69,9 +69,10 @@ export function openWorker(
   // agent that served our last run finds this one by itself.
   const hasParent = where.parent !== null && Boolean(pool || role)
   const patience = supervised ? BEAT_STALE_MS : localRank > 0 || nth > 0 || hasParent ? AGENT_PATIENCE_MS : 0
+  const announces = rank === 0 && where.parent === null && !(pool || env.RANKZERO_MEETING || env.RANKZERO_RUN)
   const keeper = new AgentKeeper(journal, {
     cli, meeting: job, run: isFirst(where) ? run : null, dir: settings.dir, env,
-    firstStartAt: wallMs() + patience, say,
+    firstStartAt: wallMs() + patience, say, announce: announces ? (line) => sayLine(null, line) : undefined,
   })
   const opened = new WorkerRun({
     rank, worldSize, localRank, role, node, dir: settings.dir, run, resumed, lastStep, mesh: who.mesh ?? null,
@@ -102,6 +103,10 @@ export function openChild(who: Who, owner: Owner, options: InitOptions): WorkerR
   const cli = findCli(env, say)
   const { rank, worldSize, localRank, meeting, instance, role, pool } = owner
   const dir = owner.dir || findSetting('dir', { env, onInvalid: () => {} }).value
+  if (options.dir != null && readSettings({ dir: options.dir }, {}, () => {}).dir !== dir) {
+    say(`init({ dir }) is ignored, because this process logs to its parent's run in ${dir}. `
+      + 'Pass another name for a separate run.')
+  }
   const job = owner.job || meeting
   const origin: Origin = {
     ...originOf(who, dir, cli), meeting, run: null, rank, worldSize, localRank, ...role && { jobRole: role },

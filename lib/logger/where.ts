@@ -1,52 +1,57 @@
-/** Which run this process begins, and what it tells the others of its node (rank/job.ts has the rules). */
+/** Which run this process begins: its claim, and the job's log. rank/placement.ts has the rule. */
+import { randomBytes } from 'node:crypto'
+import { hostname } from 'node:os'
 import { isMainThread, threadId } from 'node:worker_threads'
-import { procStart } from '../journal/index.ts'
-import { addJobRun, jobRunsPath, readJobRuns } from '../journal/job-runs.ts'
+import { addToJobLog, jobRunsPath, readJobLog, type JobLine, type LoggedClaim } from '../journal/job-runs.ts'
 import { isRunning } from '../journal/process.ts'
 import {
-  ARGUMENT, cameBefore, firstOf, holdersOf, holdersOfKey, identify, isAlone, isNextTrial, isOwnProgram,
-  isSeparateFrom, laterMeeting, launchedBy, meetingId, meetingOfRole, newestOf, programBase, programRun,
-  SINGLE, trialBase, type Env, type Facts, type Identity, type JobRun, type Meeting, type Owner,
+  ARGUMENT, commandDigests, identify, isAlone, isSeparateFrom, laterMeeting, launchedBy, meetingId,
+  meetingOfRole, namedOf, partOf, place, programBase, SINGLE, startOf, trialBase, type Env, type Facts,
+  type Identity, type Meeting, type Owner, type Placement,
 } from '../rank/index.ts'
-import { DEFAULT_ROLE } from '../record/index.ts'
+import { present } from '../base/assert.ts'
 import { isSupervised } from './facts.ts'
 
-/** They name the first run of a job; later ones are named by code. */
-export const OF_FIRST_RUN = [
-  'RANKZERO_NAME', 'COMET_START_EXPERIMENT_NAME', 'RANKZERO_KEY', 'COMET_EXPERIMENT_KEY', 'RANKZERO_RESUME',
-] as const
+const LABELS = {
+  project: ['RANKZERO_PROJECT', 'COMET_PROJECT_NAME', 'MLFLOW_EXPERIMENT_NAME'],
+  name: ['RANKZERO_NAME', 'COMET_START_EXPERIMENT_NAME'],
+  key: ['RANKZERO_KEY', 'COMET_EXPERIMENT_KEY'],
+}
 
 /** Sources of a meeting whose job has further runs. After any other, a trial is a job of its own. */
 const OF_A_LAUNCH: readonly Meeting['from'][] = ['meeting', 'run', 'owner']
+/** Sources of a meeting that an unrelated job may have had before. */
+const REUSED: readonly Meeting['from'][] = ['master', 'parent', 'key']
 
-/** Runs that this process has begun, by base. */
-const counts = new Map<string, number>()
+/** The next run of this process, by `home`. Only its first one needs a decision. */
+const next = new Map<string, Where>()
 
-export interface Where {
+export interface Where extends Pick<Placement, 'base' | 'nth' | 'verdict'> {
   job: string
-  base: string
-  nth: number
+  /** As in `RunClaim`. */
+  home: string
+  claim: string
   meeting: string
   /** Instance of the logger above us, whose rank we may share. */
   parent: string | null
   /** What started us, where it tells jobs apart that meet by the same id. */
   launch: string | null
-  /** Where the processes of the job on this node say what they have begun; null: there are no others. */
+  /** The same for the job's log, where a supervisor on another node counts too. */
+  scope: string
+  /** The job's log on this node; null: there are no other processes. */
   path: string | null
   /** Nothing says which run this rank of several belongs to. */
   alone: boolean
-  /** See JobRun. */
-  again: boolean
-  /** See `cameBefore`. */
-  cameBefore: boolean
   /** What decided the meeting. */
   source: Meeting['from']
-  /** The process has no rank of its own, and a live process of its job already logs to its run key. */
-  isTaken: boolean
   /** See `configDigest`. */
   config: string
-  /** The run is of this process or thread alone, although it belongs to a job. */
-  isTrial: boolean
+  /** No other node takes part in this later run. */
+  isLocal: boolean
+  /** The process has left the runs of its parent or launcher. */
+  isSide: boolean
+  /** As in `Placement`; null: all variables that name a run are inherited. */
+  labels: string | null
 }
 
 /** This process, and what its init() was given. */
@@ -65,31 +70,34 @@ export const isFirst = ({ meeting, job }: Where): boolean => meeting === job
 
 /** `owner`: the logger above us, if we have a rank of our own. `key`: see `meetingOfRole`. */
 export function whereTo(me: Caller, owner: Owner | null, key: string | null = null): Where {
-  const { env, facts, identity, named } = me
-  const meeting = meetingOf(env, facts, identity, owner, key)
+  const { facts, identity } = me
+  const meeting = meetingOf(me, owner, key)
   const job = owner !== null && meeting.from === 'owner' ? owner.job || owner.meeting : meeting.meeting
-  let where: Where = {
-    ...inJob(me, job), base: meeting.meeting, meeting: meeting.meeting, source: meeting.from,
-    parent: owner?.instance || null,
+  const where: Where = {
+    ...inJob(me, job, meeting.meeting), source: meeting.from, parent: owner?.instance || null,
     // The threads of a process meet by it.
     alone: isAlone(meeting, identity) && isMainThread,
-    ...!isSupervised(env) && { launch: launchedBy(meeting, facts) },
     ...meeting.from === 'alone' && { path: null },
   }
-  if (identity.pool) return at(where, newestOf(linesOf(where), where.base))
-  if (taskOf(identity) > 0) where = apart(env, where, `task ${taskOf(identity)}`)
-  if (where.path === null && identity.worldSize === 1 && !identity.role && !isMainThread) {
-    return nextOf(apart(env, where, nameOf(facts)))
-  }
-  claim(me, where)
-  if (identity.source === SINGLE && where.path !== null) {
-    // The first line decides whose name the run has, also when several begin at once.
-    const begun = ofRole(linesOf(where), identity)
-    const isTaken = holdersOfKey(begun, named, facts.pid).some((pid) => procStart(pid))
-    if (isTaken) return { ...where, isTaken }
-    if (isOwnProgram(begun, where.base, named)) return asProgram(me, where)
-  }
-  return numbered(me, where, false)
+  where.launch ??= launchedBy(meeting, facts)
+  where.scope = where.launch ?? where.scope
+  const isThread = where.path === null && identity.worldSize === 1 && !identity.role && !isMainThread
+  if (identity.pool || (taskOf(identity) === 0 && !isThread)) return placed(me, where)
+  const home = trialBase(job, isThread ? nameOf(facts) : `task ${taskOf(identity)}`)
+  return placed(me, { ...apart(me, where, home), home, isSide: true })
+}
+
+/** A program that a logger's process started, and that names an experiment of its own. */
+export function programOf(me: Caller, owner: Owner): Where {
+  const job = owner.job || owner.meeting
+  return placed(me, { ...inJob(me, job, programBase(job, me.named)), isSide: true })
+}
+
+/** A child or thread of a logger that runs a trial. */
+export function trialOf(me: Caller, owner: Owner): Where {
+  const job = owner.job || owner.meeting
+  const home = trialBase(job, nameOf(me.facts))
+  return { ...next.get(home) ?? inJob(me, job, home), config: me.config, isSide: true, isLocal: true }
 }
 
 /** The launcher's rank of a process that has left its job with `init({ rank: 0, worldSize: 1 })`; else 0. */
@@ -97,71 +105,11 @@ const taskOf = ({ source, worldSize, role, conflicts, launcher }: Identity): num
   source === ARGUMENT && worldSize === 1 && !role
     ? conflicts.find((claim) => claim.source === launcher)?.rank ?? 0 : 0
 
-function asProgram(me: Caller, ofJob: Where): Where {
-  const where = { ...ofJob, base: programBase(ofJob.job, me.named) }
-  claim(me, where)
-  return numbered(me, where, true)
-}
-
-function numbered(me: Caller, where: Where, isProgram: boolean): Where {
-  const { env, facts, identity } = me
-  const mine = lineOf(where, identity, me.named)
-  const restarted = (env.TORCHELASTIC_RESTART_COUNT ?? '0') !== '0'
-  const begun = ofRole(linesOf(where), identity)
-  if (isSolo(identity) && isHeld(holdersOf(begun, mine), mine, restarted || isProgram)) {
-    return nextOf(apart(env, where, nameOf(facts)))
-  }
-  const known = counts.get(where.base) ?? (isProgram ? programRun(begun, where.base, mine) : undefined)
-  const { nth, again } = known === undefined ? firstOf(begun, where.base, { ...mine, restarted })
-    : { nth: known, again: false }
-  const own = at(where, nth)
-  return { ...own, again, cameBefore: cameBefore(begun, own.meeting, { ...mine, restarted }) }
-}
-
-/** Whether this process must leave the base to others. `mayFollow`: one that has exited is no reason. */
-function isHeld(holders: readonly JobRun[], mine: JobRun, mayFollow: boolean): boolean {
-  const last = holders.at(-1)
-  if (last === undefined || counts.has(mine.base)) return false
-  if (holders.some(({ pid }) => isRunning(pid))) return true
-  return !mayFollow && mine.role === undefined && (counts.size > 0 || isNextTrial(last, mine))
-}
-
-const isSolo = ({ worldSize, pool }: Identity): boolean => worldSize === 1 && !pool
-
-/** Call it once per base: after a second claim, two processes could each find the other one ahead. */
-function claim({ identity, named }: Caller, where: Where): void {
-  if (where.path === null || !isSolo(identity)) return
-  addJobRun(where.path, { ...lineOf(where, identity, named), meeting: '' })
-}
-
-const linesOf = ({ path, launch }: Where): JobRun[] => path === null ? [] : readJobRuns(path, launch ?? '')
-
-const ofRole = (lines: readonly JobRun[], { role = DEFAULT_ROLE }: Identity): JobRun[] =>
-  lines.filter((one) => (one.role ?? DEFAULT_ROLE) === role)
-
-function apart(env: Env, where: Where, who: string): Where {
-  const base = trialBase(where.job, who)
-  const own = { ...where, base, meeting: base, parent: null, isTrial: true }
-  return OF_A_LAUNCH.includes(where.source) ? own : { ...own, job: base, path: jobRunsPath(env, base) }
-}
-
 const nameOf = ({ bootId, pidns = 0, pid, procStart: start }: Facts): string =>
   `${bootId} ${pidns} ${pid} ${start} ${threadId}`
 
-const at = (where: Where, nth: number): Where => ({ ...where, nth, meeting: laterMeeting(where.base, nth) })
-
-const nextOf = (where: Where): Where => at(where, counts.get(where.base) ?? 0)
-
-const inJob = ({ env, config }: Caller, job: string): Where => ({
-  job, base: job, nth: 0, meeting: job, parent: null, alone: false, again: false, cameBefore: false,
-  launch: isSupervised(env) ? env.RANKZERO_SUPERVISOR ?? null : null, path: jobRunsPath(env, job),
-  source: 'owner', isTaken: false, config, isTrial: false,
-})
-
 /** A rank that a logger started is one of its present run. */
-function meetingOf(
-  env: Env, facts: Facts, identity: Identity, owner: Owner | null, key: string | null,
-): Meeting {
+function meetingOf({ env, facts, identity }: Caller, owner: Owner | null, key: string | null): Meeting {
   const isOfOwner = owner !== null && owner.instance !== ''
     && (owner.worldSize === 1 || owner.worldSize === identity.worldSize || isSeparateFrom(owner, identity))
   if (isOfOwner) return { meeting: owner.meeting, from: 'owner' }
@@ -169,24 +117,99 @@ function meetingOf(
   return identity.pool || identity.role ? meetingOfRole(meeting, facts, identity, key) : meeting
 }
 
-/** A program that a logger's process started, and that names an experiment of its own. */
-export const programOf = (me: Caller, owner: Owner): Where =>
-  asProgram(me, inJob(me, owner.job || owner.meeting))
+const inJob = ({ env, config }: Caller, job: string, home: string): Where => ({
+  job, home, base: home, nth: 0, meeting: home, parent: null, alone: false, claim: '', verdict: 'joins',
+  launch: isSupervised(env) ? env.RANKZERO_SUPERVISOR ?? null : null, scope: env.RANKZERO_SUPERVISOR ?? '',
+  path: jobRunsPath(env, job), source: 'owner', config, isLocal: false, isSide: false, labels: null,
+})
 
-/** A child or thread of a logger that runs a trial. */
-export const trialOf = (me: Caller, owner: Owner): Where =>
-  nextOf(apart(me.env, inJob(me, owner.job || owner.meeting), nameOf(me.facts)))
+function apart({ env, identity }: Caller, where: Where, base: string): Where {
+  const own = { ...where, base, meeting: base, parent: null }
+  if (OF_A_LAUNCH.includes(where.source) || identity.worldSize > 1) return own
+  return { ...own, job: base, path: jobRunsPath(env, base) }
+}
+
+function placed(me: Caller, first: Where): Where {
+  const known = me.identity.pool ? undefined : next.get(first.home)
+  if (known !== undefined) return { ...known, config: me.config }
+  if (first.path === null) return first
+  const claim = claimOf(me, first)
+  const { base, nth, verdict, labels } = decide(first.path, claim)
+  const isPool = me.identity.pool === true || verdict === 'key'
+  const where = {
+    ...base === first.home ? first : { ...apart(me, first, base), labels },
+    nth, meeting: laterMeeting(base, nth), claim: claim.claim, verdict,
+    isLocal: claim.nodes === 1 && !isPool && (first.isSide || base !== first.home),
+  }
+  if (!isPool) next.set(where.home, where)
+  return where
+}
+
+/** The script and its arguments, or the code of `node -e`. */
+export function commandWords(): string[] {
+  const isInline = process.execArgv.some((word) => /^(-[ep]|--eval|--print)/.test(word))
+  return [...isInline ? process.execArgv : [], ...process.argv[1] === '-' ? [] : process.argv.slice(1)]
+}
+
+function claimOf({ env, facts, identity, named, config }: Caller, where: Where): LoggedClaim {
+  const { rank, worldSize: world, role = '' } = identity
+  const start = startOf(env, facts, identity, isSupervised(env))
+  const isUnsure = REUSED.includes(where.source) || (start.nodes !== 1 && !OF_A_LAUNCH.includes(where.source))
+  return {
+    ...start, claim: randomBytes(8).toString('hex'), home: where.home, under: where.parent ?? '', role, rank,
+    world, kind: identity.pool ? 'pool' : where.isSide ? 'side' : 'script',
+    plain: identity.source === SINGLE && !where.isSide, pinned: world > 1 && isUnsure,
+    spawner: isMainThread ? 0 : facts.pid, command: commandDigests(commandWords()), named,
+    labels: labelsOf(env), config, launch: where.scope, pid: facts.pid, start: facts.procStart,
+    thread: threadId, exited: [],
+  }
+}
+
+function decide(path: string, claim: LoggedClaim): Placement {
+  let events = readJobLog(path, claim.launch)
+  const mine = { ...claim, exited: newlyExited(events) }
+  // A pool may have thousands of members, and none decides anything.
+  if (claim.kind !== 'pool') {
+    addToJobLog(path, mine)
+    events = readJobLog(path, claim.launch)
+  }
+  const isLogged = events.some((event) => 'home' in event && event.claim === claim.claim)
+  return present(place(isLogged ? events : [...events, mine]).get(claim.claim), 'each claim is placed')
+}
+
+function newlyExited(events: readonly JobLine[]): string[] {
+  const claims = events.filter((event) => 'home' in event)
+  const known = new Set(claims.flatMap(({ exited }) => exited))
+  for (const { claim } of next.values()) known.add(claim)
+  // Any other claim of this thread is of a program that exec has replaced.
+  const isGone = ({ pid, start, thread }: LoggedClaim): boolean =>
+    (pid === process.pid && thread === threadId) || !isRunning(pid, start)
+  return claims.filter((one) => !known.has(one.claim) && isGone(one)).map(({ claim }) => claim)
+}
+
+const labelsOf = (env: Env): string => namedOf(Object.fromEntries(
+  Object.entries(LABELS).map(([part, names]) => [part, names.map((name) => env[name]).find(Boolean)])))
+
+/** `env` without what holds only for the job's first run. */
+export function environmentOf(where: Where, env: Env, { rank, localRank }: Identity): NodeJS.ProcessEnv {
+  const [own, labels] = [{ ...env }, labelsOf(env)]
+  for (const part of isFirst(where) ? [] : ['name', 'key'] as const) {
+    if (![null, partOf(where.labels ?? labels, part)].includes(partOf(labels, part))) continue
+    for (const name of LABELS[part]) delete own[name]
+    if (part === 'key') delete own.RANKZERO_RESUME
+  }
+  if (where.isLocal) delete own.RANKZERO_HEAD
+  // The supervisor's node may have no rank, and would then never hear of this run.
+  const isHeadNode = where.base !== where.home && where.launch === null && rank === localRank
+  return isHeadNode && own.RANKZERO_HEAD ? { ...own, RANKZERO_HEAD: hostname() } : own
+}
 
 /** The run is open: the next one of this process is another. `exit`: it is over. */
 export function tellRun(where: Where, identity: Identity, named: string, exit: number | null): void {
-  if (exit === null) counts.set(where.base, where.nth + 1)
-  if (where.path === null || (identity.pool && isFirst(where))) return
-  addJobRun(where.path, { ...lineOf(where, identity, named), exit })
+  const { home, claim, base, nth, meeting, path, scope: launch, isLocal: local } = where
+  const { rank, worldSize: world, pool } = identity
+  const following = { nth: nth + 1, meeting: laterMeeting(base, nth + 1) }
+  if (exit === null && !pool) next.set(home, { ...where, ...following, verdict: 'joins', labels: null })
+  if (path === null || (pool && isFirst(where))) return
+  addToJobLog(path, { claim, base, nth, meeting, rank, world, pid: process.pid, launch, named, exit, local })
 }
-
-const lineOf = (
-  { base, nth, meeting, launch, again, config }: Where, { rank, worldSize, role }: Identity, named: string,
-): JobRun => ({
-  base, nth, meeting, rank, world: worldSize, pid: process.pid, launch: launch ?? '', named, again, role,
-  config, thread: threadId,
-})

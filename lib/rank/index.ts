@@ -20,9 +20,11 @@ export {
   isAlone, launchedBy, masterAddress, meetingAt, meetingId, meetingOfRole, meetingOfRun, type Meeting,
 } from './meeting.ts'
 export {
-  cameBefore, configDigest, firstOf, holdersOf, holdersOfKey, isNextTrial, isOwnProgram, laterMeeting,
-  namedOf, namesAnother, namesAnotherKey, newestOf, programBase, programRun, trialBase, type JobRun,
+  configDigest, laterMeeting, namedOf, namesAnother, namesAnotherKey, partOf, programBase, trialBase,
+  type JobRun,
 } from './job.ts'
+export { commandDigests, startOf, type RunClaim } from './claim.ts'
+export { place, type JobEvent, type Placement } from './placement.ts'
 export { formatOwner, isOwnedTuple, parseOwner, type Owner } from './owner.ts'
 export { isPool, isRoleName, isSeparateFrom, roleOf } from './role.ts'
 export { sha256 } from './sha256.ts'

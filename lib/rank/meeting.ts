@@ -121,14 +121,14 @@ export function launchedBy({ from }: Meeting, facts: Facts): string | null {
   return launcher === null ? null : `${launcher.pid}:${launcher.start}:${facts.bootId}`
 }
 
-function launchOf(source: string, env: Env): string | null {
+export function launchOf(source: string, env: Env): string | null {
   const names = LAUNCHERS.find((launcher) => launcher.source === source)?.launch
   const values = (names ?? []).map((name) => env[name]).filter((value) => value !== undefined && value !== '')
   return values.length > 0 ? values.join(' ') : null
 }
 
 /** The nearest launcher above, looking through shells and other wrappers only. */
-function launcherAbove(facts: Facts): ProcessFact | null {
+export function launcherAbove(facts: Facts): ProcessFact | null {
   for (const process of facts.ancestors) {
     if (LAUNCHER_NAMES.has(process.name)) return process
     if (!WRAPPERS.has(process.name)) return null

@@ -76,6 +76,11 @@ export interface Bodies {
     forkFrom?: string; forkStep?: number
     /** The state to fork at. `forkStep` is then its step. */
     forkState?: string
+    /**
+     * Lets a resumed job find this run. `of`: the ID of the job's first run. `label`: `namedOf` and digests
+     * of the config, the command and the script, joined by colons.
+     */
+    stage?: { of: string; label: string }
   }
   layout: { id: number; names: string[] }
   params: { params: Record<string, unknown> }

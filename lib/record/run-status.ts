@@ -98,6 +98,11 @@ export interface RunStatus {
   lastSteps?: { role: string; step: number }[]
   /** For `init()` in a job that continues the run. Absent in files of earlier versions. */
   continuations?: ({ role: string } & Continuation)[]
+  /**
+   * The job's first run, and the labels of the latest ranks; see `Bodies['open']`. `outlived`: these ranks
+   * have finished, and their job went on without completing.
+   */
+  stage?: { of: string; labels: string[]; outlived?: true }
   metricCount: number
   /** The newest row of each metric, as many as are shown. */
   metrics: MetricStatus[]

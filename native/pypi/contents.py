@@ -18,6 +18,12 @@ CLIENT_FOR_OTHERS = "%s/lib/python/rankzero/__init__.py" % COMMAND
 MLFLOW_BRIDGE = "lib/python/mlflow-bridge/bridge.py"
 PLUGINS = "lib/python/rankzero_plugins.dist-info"
 SITECUSTOMIZE = "lib/python/take/sitecustomize.py"
+STARTUP = "_rankzero_startup"
+STARTUP_LINE = (
+    "import os, sys; os.environ.get('RANKZERO_STARTUP', '') not in ('', *sys.path[:1]) and __import__(%r)\n"
+    % STARTUP
+)
+"""For a .pth file. It does nothing outside `rankzero run`, or while its sitecustomize comes first."""
 
 
 class Build:
@@ -58,9 +64,16 @@ class Build:
         sources = os.path.join(self._root, "lib", "python")
         return {
             **({"rankzero.pth": (sources + "\n").encode()} if editable else client_files(self._root)),
+            **self._startup_files(os.path.join(sources, "rankzero") if editable else "rankzero"),
             **self._command_files(os.path.join(sources, "rankzero") if editable else "../../../../rankzero"),
             "%s/package.json" % COMMAND: (json.dumps(package, indent=2) + "\n").encode(),
             **{"%s/native/build/%s" % (COMMAND, name): data for name, data in parts.items()},
+        }
+
+    def _startup_files(self, client: str) -> Dict[str, bytes]:
+        return {
+            STARTUP + ".py": _leading_to(client, os.path.join(self._root, SITECUSTOMIZE)),
+            STARTUP + ".pth": STARTUP_LINE.encode(),
         }
 
     def _command_files(self, client: str) -> Dict[str, bytes]:

@@ -56,3 +56,11 @@ it('a program with an experiment of its own is over with its process', () => {
 it('what a process is about to begin is no run yet', () => {
   expect(look([line({ meeting: '' })])).toEqual([])
 })
+
+it('a later stage that is killed takes the failure of COMMAND, and a finished one does not', () => {
+  const lines = [...through(10, 0, 1, 0, true), line({ base: 'b', pid: 20 })]
+  const facts = { job: JOB, isAlive: () => false, ageOf: () => 0, hasFailed: true }
+  expect(look(lines, [10, 20])).toEqual([false, false])
+  expect(runsOf(lines, facts).map(({ over }) => over)).toEqual([true, false])
+  expect(runsOf(lines.slice(0, 2), facts).map(({ over }) => over)).toEqual([false])
+})

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { listJournals, openReader, shmDir } from '../../lib/journal/index.ts'
-import { addJobRun } from '../../lib/journal/job-runs.ts'
+import { addToJobLog } from '../../lib/journal/job-runs.ts'
 import { EventLog } from '../../lib/launch/events.ts'
 import { Runs } from '../../lib/launch/runs.ts'
 import { Kind, type SupervisorEvent } from '../../lib/record/index.ts'
@@ -34,7 +34,7 @@ function supervise() {
   const runs = new Runs({ job: FIRST, path, dir, first: open(FIRST), launch: 'l', open })
   /** This process, as the job's only rank, begins its nth run or ends it. */
   const report = (meeting: string, nth: number, exit: number | null): void => {
-    addJobRun(path, {
+    addToJobLog(path, {
       base: FIRST,
       nth,
       meeting,

@@ -32,7 +32,7 @@ it.each([
     if (clock.now >= statusAtMs) writeFileSync(join(dir, 'run', 'status.json'), status)
   }
   const said: string[] = []
-  const delivered = { journal: join(dir, 'gone.jnl'), keeper: { canDeliver: true, ensure() {} } }
+  const delivered = { journal: join(dir, 'gone.jnl'), keeper: { canDeliver: true, ensureClosed() {} } }
   const say = (line: string): void => void said.push(line)
   addEndedRun({ ...delivered, instance: 'a', dir, run: 'run', isAlone: true, timeoutMs: 30_000, say }, false)
   waitUntilReadable()

@@ -50,7 +50,10 @@ export interface Ended {
   code: number | null
   signal: NodeJS.Signals | null
   stdout: string
+  /** Without `locations`, so that a job without warnings has none. */
   stderr: string
+  /** The run directories that a job without `rankzero run` has printed. */
+  locations: string[]
   ms: number
 }
 
@@ -60,6 +63,9 @@ export interface Started {
   stderr: () => string
   ended: Promise<Ended>
 }
+
+const LOCATION = /rankzero: run \S+ is stored in (.*)\r?\n/g
+export const withoutLocations = (stderr: string): string => stderr.replace(LOCATION, '')
 
 export function begin(argv: string[], options: SpawnOptions): Started {
   const begun = performance.now()
@@ -74,11 +80,13 @@ export function begin(argv: string[], options: SpawnOptions): Started {
   })
   const ended = new Promise<Ended>((done, fail) => {
     child.on('error', fail)
-    child.on('close', (code, signal) =>
-      done({ code, signal, stdout, stderr, ms: performance.now() - begun }),
-    )
+    child.on('close', (code, signal) => {
+      const locations = [...stderr.matchAll(LOCATION)].map(([, dir = '']) => dir)
+      const ms = performance.now() - begun
+      done({ code, signal, stdout, stderr: withoutLocations(stderr), locations, ms })
+    })
   })
-  return { child, stdout: () => stdout, stderr: () => stderr, ended }
+  return { child, stdout: () => stdout, stderr: () => withoutLocations(stderr), ended }
 }
 
 /** One test's own world; `dispose` sweeps its processes by the tag in their environment. */

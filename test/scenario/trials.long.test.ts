@@ -71,16 +71,16 @@ it('one of two processes that call init() in lockstep takes the first run of the
   const code = `${TRIAL}
 from rankzero._rank import select_run
 turns = [multiprocessing.Semaphore(0), multiprocessing.Semaphore(0)]
-add, plain = select_run.add_job_run, trial
+add, plain = select_run.add_to_job_log, trial
 def trial(lr):
     def in_turn(path, line):
         # Each writes a line and reads the file while the other one waits.
         turns[2 - lr].release()
-        if line.meeting: select_run.add_job_run = add
+        if "meeting" in line: select_run.add_to_job_log = add
         turns[lr - 1].acquire()
         add(path, line)
-        if line.meeting: turns[2 - lr].release()
-    select_run.add_job_run = in_turn
+        if "meeting" in line: turns[2 - lr].release()
+    select_run.add_to_job_log = in_turn
     if lr == 2: turns[1].acquire()
     plain(lr)
 both(fork, lambda lr: {})`

@@ -10,7 +10,7 @@ export class Heads {
   readonly #cli: readonly string[]
   readonly #env: NodeJS.ProcessEnv
   #process: Daemon | null = null
-  /** When each run was asked for first, ms. */
+  /** When the process was asked for each run, ms. */
   readonly #asked = new Map<string, number>()
 
   constructor(cli: readonly string[], env: NodeJS.ProcessEnv) {
@@ -29,6 +29,9 @@ export class Heads {
     const more = ['aggregator', ...args, '--more']
     const started = spawnDaemon(this.#cli, more, { env: this.#env, ready: true })
     this.#process = started
+    // The other runs that are overdue go to this process too, instead of getting one each.
+    this.#asked.clear()
+    this.#asked.set(meeting, now)
     void this.#listen(started)
   }
 

@@ -53,9 +53,13 @@ export class InBucket {
   /** Updates the local views of the runs that the key may mean. */
   async fetchByKey(key: string, except: string | null): Promise<void> {
     const heads = await headsByKey(this.#store, key, except)
-    if (heads === null) await fetchHeads(this.#store, null, say)
+    if (heads === null) await this.fetchAll()
     for (const [run, stored] of heads ?? []) showRun(this.#store, run, stored, say)
     this.#heads = heads ?? this.#heads
+  }
+
+  async fetchAll(): Promise<void> {
+    await fetchHeads(this.#store, null, say)
   }
 
   /** Claims the key for a new run. */

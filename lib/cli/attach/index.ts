@@ -16,17 +16,19 @@ import { restartCount, unusedPath, type Unused } from '../../lock/resume.ts'
 import { mustBeComplete } from '../../query/copy.ts'
 import { sha256 } from '../../rank/sha256.ts'
 import { findRun, type FoundRun } from '../../reader/find-run.ts'
+import { DEFAULT_ROLE } from '../../record/index.ts'
 import { closedPath, mustHaveAccess } from './access.ts'
 import type { InBucket } from './bucket.ts'
 import { findByKey, findRequeued, projectOf, reserve } from './find.ts'
 import { admit, isTakenByOther } from './launch.ts'
 import { hasData, look } from './look.ts'
-import type { Caller } from './types.ts'
+import { findStage, isFinished, laterStages } from './stages.ts'
+import type { Caller, StageCall } from './types.ts'
 
 /** The run that the caller's job is in already: its supervisor opened it, or torchrun restarted the ranks. */
 export interface Opened extends FoundRun {
   /** What the supervisor found, if it attached to the run. */
-  attached: Pick<Attached, 'key' | 'resumed' | 'provisional'> | null
+  attached: Pick<Attached, 'key' | 'resumed' | 'provisional' | 'stagesSince'> | null
 }
 
 /** @throws RankzeroError USAGE, NO_SUCH_RUN, COLLISION, LOCK_HELD, NOT_WRITABLE, UNAVAILABLE. */
@@ -39,6 +41,7 @@ export async function attach(caller: Caller, opened: Opened | null): Promise<Att
 async function attachTo(caller: Caller, opened: Opened | null, bucket: InBucket | null): Promise<Attached> {
   const { meeting, key, resume } = caller
   const none = { run: null, dir: null, meeting, resumed: false, lastStep: null, key, served: false }
+  if (caller.stage !== undefined) return { ...none, ...(await attachStage(caller, caller.stage, bucket)) }
   const { found, provisional } = await choose(caller, opened, bucket)
   if (found === null) {
     if (caller.isRemote && provisional === undefined && bucket === null) warnUnseen(caller)
@@ -61,13 +64,16 @@ async function attachTo(caller: Caller, opened: Opened | null, bucket: InBucket 
   }
   try {
     if (resume !== 'never' || isOwn) await bucket?.awaitTurn(found, isOwn)
-    const { resumed, lastStep, continuation } = await admit(found, caller, isOwn, check)
+    const { resumed, lastStep, continuation, at } = await admit(found, caller, isOwn, check)
+    const isStaged = !isOwn && resumed && (await hasStages(found, caller, bucket))
+    const stagesSince = isOwn ? opened.attached?.stagesSince : isStaged ? at : undefined
     const answer = {
       ...none,
       ...found,
       lastStep,
       continuation,
       served: look(found).isServed,
+      ...(stagesSince !== undefined && { stagesSince }),
       ...(provisional && { provisional }),
     }
     if (isOwn) return { ...answer, resumed: resumed || opened.attached?.resumed === true }
@@ -87,6 +93,32 @@ async function attachTo(caller: Caller, opened: Opened | null, bucket: InBucket 
     if (isCollision && caller.onCollision === 'rename' && resume === 'allow') return none
     throw error
   }
+}
+
+async function hasStages(found: FoundRun, caller: Caller, bucket: InBucket | null): Promise<boolean> {
+  const { status } = look(found)
+  if (caller.role !== DEFAULT_ROLE || caller.isPool || status?.stage?.of !== found.run) return false
+  // Listing a bucket is expensive, and a job that was interrupted in its first run has rarely had another.
+  if (isFinished(status)) await bucket?.fetchAll()
+  return status.stage.outlived === true || laterStages(found).length > 0
+}
+
+/** Empty if the caller stays in the first run, to which its job is admitted already. */
+async function attachStage(
+  caller: Caller,
+  stage: StageCall,
+  bucket: InBucket | null,
+): Promise<Partial<Attached>> {
+  const found = await findStage(caller, stage)
+  if (stage.isFirst && found?.run === stage.of) return {}
+  // Each job of a run has the same rendezvous IDs, but may use them for other stages.
+  const meeting = sha256(`stage\0${caller.meeting}\0${stage.since}`).slice(0, 32)
+  if (found === null) return { meeting }
+  mustHaveAccess(found)
+  mustBeComplete(found.dir)
+  await bucket?.awaitTurn(found, false)
+  const { resumed, lastStep, continuation } = await admit(found, { ...caller, job: meeting }, false, () => {})
+  return { ...found, meeting, resumed, lastStep, continuation }
 }
 
 interface Choice {

@@ -27,4 +27,18 @@ export interface Caller {
   pid: number
   /** See lock/core-requeue.ts. */
   signature: string[]
+  /** It asks for the run of one stage, in a job that has found its first run. */
+  stage?: StageCall | undefined
+}
+
+export interface StageCall {
+  /** As in the `open` record. */
+  of: string
+  label: string
+  /** `Attached.stagesSince`, which identifies the job. */
+  since: number
+  /** In a job of one run, the caller would continue that run. */
+  isFirst: boolean
+  /** The state in the checkpoint that the caller has loaded. */
+  state: string | null
 }

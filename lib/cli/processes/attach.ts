@@ -53,7 +53,14 @@ function callerOf(flags: Flags): Caller {
     isRemote: isGuest && (setting(flags, 'secretFile') !== null || (isSupervisor && isBucketDir(dir))),
     pid,
     signature: text(flags, 'signature')?.split(',') ?? signatureOfProcess(pid),
+    stage: stageOf(flags),
   }
+}
+
+function stageOf(flags: Flags): Caller['stage'] {
+  const [label, of, since] = [text(flags, 'stage'), text(flags, 'of'), numberOf(flags, 'since')]
+  if (label === null || of === null || since === null) return undefined
+  return { label, of, since, isFirst: flags['later'] !== true, state: text(flags, 'state') }
 }
 
 function openedOf({ place: { env, dir, lockDirs }, meeting, isSupervisor }: Caller): Opened | null {
@@ -83,6 +90,10 @@ async function answer(argv: readonly string[]): Promise<Attached | { kept: strin
     'signature',
     'on-collision',
     'discard',
+    'stage',
+    'of',
+    'since',
+    'state',
   ]
   const flags = read(argv, texts, ['pool', 'later', 'guest'])
   const unused = text(flags, 'discard')
@@ -95,6 +106,7 @@ async function answer(argv: readonly string[]): Promise<Attached | { kept: strin
   if (run !== null && dir !== null && basename(dir) !== run && !caller.isSupervisor) {
     writeBegun(locksOf(meeting).dir, meeting, { run, dir })
   }
+  if (caller.stage !== undefined) return attached
   const { key, name, isSupervisor } = caller
   const isSupervisors = !isSupervisor && key !== null && key === toldIn(process.env, caller.meeting)?.key
   return isSupervisors ? { ...attached, labels: { key, ...(name !== null && { name }) } } : attached

@@ -36,7 +36,7 @@ class RankzeroTracker(GeneralTracker):  # type: ignore[misc]
     def __init__(self, project: Optional[str] = None, **init: Any) -> None:
         super().__init__()
         options = {"project": project, **init}
-        run = trainings.join(options)
+        run = trainings.join(options, "training")
         self._run = trainings.begin(options) if run in _finished else run
 
     @property

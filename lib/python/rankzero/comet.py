@@ -24,6 +24,7 @@ from ._compat.comet.files import Files, safe
 from ._compat.comet.methods import METHODS
 from ._compat.comet.names import API, ConfusionMatrix, ExperimentConfig, login
 from ._compat.shims import environment, missing
+from ._logger.purpose import opening_for
 from ._logger.start import init
 from ._media.convert import comet_key
 from .errors import RankzeroError
@@ -81,10 +82,11 @@ class Experiment(Files):
         global _running
         _running = self
         capture = auto_output_logging not in (None, False)
+        has_key = experiment_key or os.environ.get("COMET_EXPERIMENT_KEY")
         # Not `must`: the experiment may exist in Comet without a run in this directory.
-        resume = "allow" if _resume and (experiment_key or os.environ.get("COMET_EXPERIMENT_KEY")) else None
+        resume = "allow" if _resume and has_key else None
         try:
-            with environment(backend):
+            with environment(backend), opening_for("script" if has_key else "drop-in"):
                 self._run = init(project=project_name, key=experiment_key, capture=capture, resume=resume)
         except RankzeroError as error:
             return self._say_once("Experiment", "%s; nothing is recorded. %s" % (error.message, error.remedy))

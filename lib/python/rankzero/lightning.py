@@ -7,8 +7,9 @@ ranks itself, in `fit()`.
 
 import sys
 from argparse import Namespace
-from typing import Any, Callable, Dict, List, Mapping, Optional, Tuple, Union
-from weakref import ref
+from functools import partial
+from typing import Any, Callable, Dict, Mapping, Optional, Tuple, Union
+from weakref import WeakKeyDictionary, ref
 
 try:
     from lightning.pytorch.callbacks import Callback
@@ -18,66 +19,50 @@ except ImportError:
     from pytorch_lightning.loggers.logger import Logger
 
 from ._base.trainers import lightning_step
-from ._logger import run_state, start, trainings
+from ._logger import start, trainings
+from ._logger.checkpoints import LightningCheckpoints
+from ._logger.deferred_run import DeferredRun
 from ._logger.resuming import begin_training
 from .types import Run
 
 __all__ = ["RankzeroLogger"]
+
+CALLS = {"_fit_impl": "fit", "_validate_impl": "validate", "_test_impl": "test"}
+
+_trained: "WeakKeyDictionary[Run, Callable[[], Any]]" = WeakKeyDictionary()
+"""The model of each run's last `fit()`."""
 
 
 def _no_model() -> None:
     return None
 
 
-def _starting_fit() -> Tuple[Any, Any]:
-    """The trainer whose `fit()` is on the stack, and its checkpoint.
+def _running_call() -> Tuple[Optional[str], Any, Any, Any]:
+    """Which of `fit()`, `validate()` and `test()` is on the stack, with its trainer, model and checkpoint.
 
-    Lightning asks for a logger's run, to name the checkpoint directory, before it tells the logger either.
+    Lightning asks for a logger's run, to name the checkpoint directory, before it tells the logger any of it.
     """
     frame: Any = sys._getframe()
-    while frame is not None and frame.f_code.co_name != "_fit_impl":
+    while frame is not None and frame.f_code.co_name not in CALLS:
         frame = frame.f_back
-    return (None, None) if frame is None else (frame.f_locals.get("self"), frame.f_locals.get("ckpt_path"))
+    if frame is None:
+        return None, None, None, None
+    given = frame.f_locals
+    return CALLS[frame.f_code.co_name], given.get("self"), given.get("model"), given.get("ckpt_path")
 
 
-class _Checkpoints(Callback):  # type: ignore[misc]
-    """Saves and loads the state of the run. The logger adds it, because a logger has no such hooks."""
-
+class _Checkpoints(LightningCheckpoints, Callback):  # type: ignore[misc]
     def __init__(self, logger: "RankzeroLogger") -> None:
+        super().__init__()
         self._logger = logger
-        self._loaded: Optional[Mapping[str, str]] = None
-        self._saved: List[Mapping[str, str]] = []
-        """Since the last training batch began."""
 
-    def join(self, trainer: Any) -> None:
-        self._saved = []
-        # Most strategies have restored the checkpoint by now. The others call `on_load_checkpoint` later.
-        restored = getattr(getattr(trainer, "_checkpoint_connector", None), "_loaded_checkpoint", None)
-        self.on_load_checkpoint(trainer, None, restored or {})
-        if self not in trainer.callbacks:
-            trainer.callbacks.insert(0, self)
-
-    def on_load_checkpoint(self, trainer: Any, pl_module: Any, checkpoint: Mapping[str, Any]) -> None:
-        self._loaded = {run_state.KEY: checkpoint[run_state.KEY]} if run_state.KEY in checkpoint else None
+    def run(self) -> Run:
+        return self._logger.experiment
 
     def on_train_start(self, trainer: Any, pl_module: Any) -> None:
-        self._logger._choose_run(True, self._loaded)
-        if self._loaded is not None:
-            begin_training(self._logger.experiment, None, self._loaded)
-
-    def on_save_checkpoint(self, trainer: Any, pl_module: Any, checkpoint: Dict[str, Any]) -> None:
-        self._saved.append(self._logger.experiment.state_dict())
-        checkpoint.update(self._saved[-1])
-
-    def extend(self) -> None:
-        """Lightning logs the values of a step, a validation or an epoch only after it has saved."""
-        for state in self._saved:
-            self._logger.experiment._extend_state(state)
-
-    def on_train_batch_start(self, *_: Any, **__: Any) -> None:
-        if self._saved:
-            self.extend()
-            self._saved = []
+        self._logger._choose_run(True, self.loaded, pl_module)
+        if self.loaded is not None:
+            begin_training(self.run(), None, self.loaded)
 
 
 class RankzeroLogger(Logger):  # type: ignore[misc]
@@ -103,36 +88,56 @@ class RankzeroLogger(Logger):  # type: ignore[misc]
         """The run of the present `fit()` is chosen."""
         self._is_unused = False
         """That run holds no training yet."""
-        self._params: List[Dict[str, Any]] = []
-        """Logged while the open run holds the training of another logger."""
+        self._early: Optional[DeferredRun] = None
+        """Takes the records that may precede a `fit()`, while the open run holds another training."""
+        self._early_model: Callable[[], Any] = _no_model
 
     def __getstate__(self) -> Dict[str, Any]:
-        return {**vars(self), "_model": _no_model, "_run": None, "_is_fitting": False}
+        forgotten = {"_model": _no_model, "_early_model": _no_model, "_run": None, "_early": None}
+        return {**vars(self), **forgotten, "_is_fitting": False}
 
     @property
     def experiment(self) -> Run:
         """The run of this rank."""
         if not self._is_fitting:
-            trainer, checkpoint = _starting_fit()
-            if trainer is not None and (checkpoint is None or not trainings.is_held(start.current())):
-                self._choose_run(trainer.global_step > 0, None)
+            call, trainer, model, checkpoint = _running_call()
+            if call == "fit" and (checkpoint is None or not trainings.is_held(trainings.join(self._init))):
+                self._choose_run(trainer.global_step > 0, None, model)
+            elif self._may_precede_fit(call, model):
+                return self._early_run(model)
         if self._run is not None and self._run._state() == "ended":
             # Its tests must not join the training that has taken its place.
             self._run = trainings.begin(self._init) if trainings.is_held(start.current()) else None
         return self._run or trainings.join(self._init)
 
-    def _choose_run(self, is_restored: bool, state: Optional[Mapping[str, str]]) -> None:
+    def _may_precede_fit(self, call: Optional[str], model: Any) -> bool:
+        run = self._run or start.current()
+        is_trained = run is not None and model is _trained.get(run, _no_model)()
+        if self._run is None:
+            return not (call == "test" and is_trained)
+        return call == "fit" or (call == "validate" and not is_trained and run is start.current())
+
+    def _early_run(self, model: Any) -> Run:
+        early = self._early_for(model) or trainings.defer(self._init)
+        if isinstance(early, DeferredRun):
+            self._early = early
+            self._early_model = self._early_model if model is None else ref(model)
+        return early
+
+    def _early_for(self, model: Any) -> Optional[DeferredRun]:
+        """A reused logger may have evaluated another model, which then was the trained one."""
+        if self._early is not None and self._run is not None and self._early_model() is not model:
+            self._early.settle()
+        return self._early if self._early is not None and self._early.is_open else None
+
+    def _choose_run(self, is_restored: bool, state: Optional[Mapping[str, str]], model: Any) -> None:
         if self._is_fitting:
             return
         self._is_fitting = True
-        open_run = start.current()
-        self._run = trainings.begin(self._init, is_restored and trainings.may_be_of(open_run, state))
+        early, begin = self._early_for(model), partial(trainings.begin, self._init, is_restored, state)
+        self._run = begin() if early is None else early.settle(begin)
         self._is_unused = not is_restored
-        self._flush_params(self._run)
-
-    def _flush_params(self, run: Run) -> None:
-        while self._params:
-            run.params(self._params.pop(0))
+        _trained[self._run] = _no_model if model is None else ref(model)
 
     @property
     def name(self) -> str:
@@ -150,8 +155,8 @@ class RankzeroLogger(Logger):  # type: ignore[misc]
         trainer = getattr(model, "_trainer", None)
         if trainer is not None:
             self._checkpoints.join(trainer)
-        if trainer is not None and trainer.state.fn == "fit" and self._checkpoints._loaded is not None:
-            self._choose_run(True, self._checkpoints._loaded)
+        if trainer is not None and trainer.state.fn == "fit" and self._checkpoints.loaded is not None:
+            self._choose_run(True, self._checkpoints.loaded, model)
 
     def _rewind(self, step: int) -> None:
         model, self._model = self._model(), _no_model
@@ -166,16 +171,11 @@ class RankzeroLogger(Logger):  # type: ignore[misc]
         if step is not None and self._model is not _no_model:
             self._rewind(step)
         run, self._is_unused = self.experiment, False
-        self._flush_params(run)
         run.log(dict(metrics), step=step)
         self._checkpoints.extend()
 
     def log_hyperparams(self, params: Union[Mapping[str, Any], Namespace], *_: Any, **__: Any) -> None:
-        given: Dict[str, Any] = vars(params) if isinstance(params, Namespace) else dict(params)
-        self._params.append(given)
-        is_mine = self._run is start.current() and _starting_fit()[0] is None
-        if self._is_fitting or is_mine or not trainings.is_held(start.current()):
-            self._flush_params(self.experiment)
+        self.experiment.params(vars(params) if isinstance(params, Namespace) else dict(params))
 
     def after_save_checkpoint(self, checkpoint_callback: Any) -> None:
         """Where checkpoints are; their bytes stay there."""
@@ -187,5 +187,3 @@ class RankzeroLogger(Logger):  # type: ignore[misc]
         if self._is_fitting and self._is_unused and self._run is not None:
             trainings.release(self._run)
         self._is_fitting = False
-        if self._params:
-            self._flush_params(self.experiment)

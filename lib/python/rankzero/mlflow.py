@@ -25,6 +25,7 @@ from ._compat.mlflow.writer import NAME_TAG, Host, Writer
 from ._compat.shims import say_once
 from ._logger import current, start
 from ._logger.child import ChildRun
+from ._logger.purpose import opening_for
 
 NOTE_TAG = "mlflow.note.content"
 PARENT_TAG = "mlflow.parentRunId"
@@ -65,7 +66,8 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
             if host is None or not is_part:
                 # MLflow may end a run several times and go on with it, so only the next one ends it for good.
                 current.end()
-                host = self._start(experiment_id, name, given.get(NOTE_TAG))
+                with opening_for("drop-in"):
+                    host = self._start(experiment_id, name, given.get(NOTE_TAG))
             key, prefix = host.id, ""
             if is_part or host.is_parents:
                 nth = host.number("run")

@@ -4,13 +4,19 @@ In: events of a Trainer, on all ranks. Out: one run per training. What the train
 such as the loss, is logged once; the time of a step, by every rank.
 """
 
+import sys
+from functools import partial
+from itertools import chain, count
 from time import perf_counter
-from typing import Any, Callable, Dict, Mapping, Optional, cast
+from typing import Any, Callable, Dict, Mapping, Optional, Set, Tuple
+from weakref import WeakKeyDictionary, ref
 
 from transformers import TrainerCallback
 
-from ._logger import run_state, start, trainings
-from ._logger.resuming import begin_training
+from ._base.messages import say_once
+from ._logger import start, trainings
+from ._logger.checkpoints import TrainerCheckpoints, restored_by_trainer
+from ._logger.deferred_run import DeferredRun
 from .types import Run
 
 __all__ = ["RankzeroCallback"]
@@ -18,20 +24,8 @@ __all__ = ["RankzeroCallback"]
 LAST = ("train_runtime", "train_samples_per_second", "train_steps_per_second", "total_flos", "train_loss")
 """Of the whole training: facts, and no curves."""
 
-
-class _StateOnSave(str):
-    """Becomes the run's state when `TrainerState` is copied to be saved.
-
-    No event comes before a save, and any callback can ask for one. Anywhere else, this is an empty string.
-    """
-
-    take: Callable[[], str]
-
-    def __deepcopy__(self, _: Any) -> str:
-        return self.take()
-
-    def __reduce_ex__(self, _: Any) -> Any:
-        return str, ()
+_evaluated: "WeakKeyDictionary[Run, Set[Tuple[str, int]]]" = WeakKeyDictionary()
+"""The names and steps of each run's evaluations."""
 
 
 class RankzeroCallback(TrainerCallback):  # type: ignore[misc]
@@ -50,64 +44,119 @@ class RankzeroCallback(TrainerCallback):  # type: ignore[misc]
         self._init = init
         self._run: Optional[Run] = None
         self._begun = 0.0
-        self._saved: Optional[Mapping[str, str]] = None
-        """The state that was saved since the last step began."""
+        self._checkpoints: Optional[TrainerCheckpoints] = None
+        self._is_training = False
+        self._model: Callable[[], Any] = _nothing
+        self._early: Optional[DeferredRun] = None
+        """Takes the evaluations that may precede a training, while the open run holds another."""
+        self._early_model: Callable[[], Any] = _nothing
+        self._search: Callable[[], Any] = _nothing
+        self._search_start: Optional[Mapping[str, str]] = None
+        """The state before the first step of the search for a batch size."""
 
-    def on_train_begin(self, args: Any, state: Any, control: Any, **_: Any) -> None:
-        stored = getattr(state, "stateful_callbacks", {})
-        text = stored.get(run_state.KEY) if state.global_step > 0 else None
-        restored = {run_state.KEY: text} if text else None
-        continues = state.global_step > 0 and trainings.may_be_of(start.current(), restored)
-        run = self._run = trainings.begin(self._options(args, state), continues)
-        # A checkpoint of a finished training abandons nothing: later steps belong to the next stage.
-        if state.global_step < state.max_steps:
-            begin_training(run, state.global_step, restored)
-        self._saved = None
-        stored[run_state.KEY] = on_save = _StateOnSave()
-        on_save.take = self._take_state
+    def __getstate__(self) -> Dict[str, Any]:
+        weak = dict.fromkeys(("_model", "_early_model", "_search"), _nothing)
+        return {**vars(self), **weak, "_early": None}
+
+    def on_train_begin(self, args: Any, state: Any, control: Any, model: Any = None, **_: Any) -> None:
+        search = _batch_size_search() if getattr(args, "auto_find_batch_size", False) else None
+        run = self._run
+        if run is None or search is None or search is not self._search():
+            restored = restored_by_trainer(state)
+            begin = partial(trainings.begin, self._options(args, state), state.global_step > 0, restored)
+            early = self._early_for(model)
+            run = self._run = begin() if early is None else early.settle(begin)
+            self._search, self._search_start = _weak(search), None
+        elif self._search_start is not None:
+            run.load_state_dict(self._search_start)
+        self._checkpoints = TrainerCheckpoints(run, state, counts_steps=True)
+        self._is_training, self._model = True, _weak(model)
         if state.is_world_process_zero:
             run.params({**args.to_sanitized_dict(), **(getattr(state, "trial_params", None) or {})})
 
+    def on_train_end(self, args: Any, state: Any, control: Any, **_: Any) -> None:
+        self._is_training = False
+
     def on_step_begin(self, args: Any, state: Any, control: Any, **_: Any) -> None:
-        self._extend_state()
-        self._saved = None
+        if self._checkpoints is not None:
+            self._checkpoints.begin_step()
         self._begun = perf_counter()
 
     def on_step_end(self, args: Any, state: Any, control: Any, **_: Any) -> None:
-        self._open(args).log({"time/step": perf_counter() - self._begun}, step=state.global_step)
+        run = self._run or trainings.join(self._options(args, None))
+        if self._search_start is None and self._search() is not None:
+            self._search_start = run.state_dict()
+        run.log({"time/step": perf_counter() - self._begun}, step=state.global_step)
 
     def on_log(
-        self, args: Any, state: Any, control: Any, logs: Optional[Mapping[str, Any]] = None, **_: Any
+        self, args: Any, state: Any, control: Any, logs: Optional[Mapping[str, Any]] = None, **more: Any
     ) -> None:
         if not state.is_world_process_zero or not logs:
             return
-        run = self._open(args)
+        run = self._run_for(args, more.get("model"))
         for name in LAST:
             if name in logs:
                 run.other(name, logs[name])
         values = {_as_others(name): value for name, value in logs.items() if _is_curve(name, value)}
-        run.log(values, step=state.global_step)
-        self._extend_state()
+        strategy = getattr(args, "eval_strategy", None) or getattr(args, "evaluation_strategy", "no")
+        log = partial(_log, values, state.global_step, not self._is_training, strategy != "no")
+        if isinstance(run, DeferredRun):
+            return run.later(log)
+        log(run)
+        if self._checkpoints is not None:
+            self._checkpoints.extend()
 
-    def _take_state(self) -> str:
-        self._saved = self._saved or cast(Run, self._run).state_dict()
-        self._extend_state()
-        return self._saved[run_state.KEY]
+    def _run_for(self, args: Any, model: Any) -> Run:
+        run = self._run
+        if run is not None and (self._is_training or model is self._model() or run is not start.current()):
+            return run
+        run = self._early_for(model) or trainings.defer(self._options(args, None))
+        if isinstance(run, DeferredRun):
+            self._early, self._early_model = run, _weak(model)
+        return run
 
-    def _extend_state(self) -> None:
-        """The trainer logs the end of an epoch after it has saved the epoch's last step."""
-        if self._saved is not None:
-            cast(Run, self._run)._extend_state(self._saved)
-
-    def _open(self, args: Any) -> Run:
-        """By now the rank is known."""
-        if self._run is None:
-            self._run = trainings.join(self._options(args, None))
-        return self._run
+    def _early_for(self, model: Any) -> Optional[DeferredRun]:
+        """A reused callback may have evaluated another model, which then was the trained one."""
+        if self._early is not None and self._run is not None and self._early_model() is not model:
+            self._early.settle()
+        return self._early if self._early is not None and self._early.is_open else None
 
     def _options(self, args: Any, state: Any) -> Dict[str, Any]:
         name = getattr(state, "trial_name", None) or getattr(args, "run_name", None)
         return {"name": name, **self._init}
+
+
+def _nothing() -> None:
+    return None
+
+
+def _weak(value: Any) -> Callable[[], Any]:
+    return _nothing if value is None else ref(value)
+
+
+def _batch_size_search() -> Any:
+    """What calls `on_train_begin` again after each out-of-memory error. Each `train()` has its own."""
+    frame: Any = sys._getframe()
+    while frame is not None and "inner_training_loop" not in frame.f_code.co_varnames:
+        frame = frame.f_back
+    return None if frame is None else frame.f_locals.get("inner_training_loop")
+
+
+def _log(values: Dict[str, Any], step: int, is_outside_training: bool, validates: bool, run: Run) -> None:
+    """An evaluation outside the training loop gets other names where it would replace a value."""
+    known = _evaluated.setdefault(run, set())
+    names = [name for name in values if is_outside_training or not name.startswith("train/")]
+    prefixes = chain(("", "final/"), ("final-%d/" % nth for nth in count(2)))
+    # An earlier job may have validated this step.
+    if validates and 0 < step <= (run.last_step or 0):
+        known.update((name, step) for name in names if name.startswith("eval/"))
+    free = (one for one in prefixes if all((one + name, step) not in known for name in names))
+    prefix = next(free) if is_outside_training else ""
+    if prefix:
+        why = "step %d has a value already, so this evaluation is logged as %s" % (step, prefix + names[0])
+        say_once("transformers", names[0], why)
+    known.update((prefix + name, step) for name in names)
+    run.log({prefix + name: value for name, value in values.items()}, step=step)
 
 
 def _is_curve(name: str, value: Any) -> bool:

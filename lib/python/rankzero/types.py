@@ -48,6 +48,8 @@ class Run:
     _counts_rows = False
     """The steps are a tracker's row numbers, which say nothing about the training's step."""
     _config: Optional[Config] = None
+    _where: Any = None
+    """Its `select_run.Where`, if this process has opened it as a rank."""
     _call: Any = None
     """The `trials.Call` of `init()` that started it."""
     _given: Optional[str] = None

@@ -2,6 +2,7 @@
 
 Python imports this file by itself, since `rankzero run` puts its folder first on PYTHONPATH. RANKZERO_TAKE
 names the trackers, with a `+` after a name if the script's own tracker continues next to rankzero.
+A script may replace PYTHONPATH, so the wheel has a copy, which a .pth file imports under `rankzero run`.
 
 Every Python process of the job runs this file, so it must be fast and valid in any version of Python.
 Whatever goes wrong here is reported, and the script runs as it would without this file.
@@ -13,11 +14,19 @@ import sys
 HERE = os.path.dirname(os.path.abspath(__file__))
 CLIENT = os.path.normpath(os.path.join(HERE, "../rankzero"))
 """A wheel has the client elsewhere, so its build replaces this path (native/pypi/contents.py)."""
+COPY = "_rankzero_startup"
 ALIAS = "_rankzero_probe"
 MODULES = {
     "wandb": ("wandb",),
     "tensorboard": ("tensorboardX", "torch.utils.tensorboard", "torch.utils.tensorboard.writer"),
 }
+INTEGRATED = ("wandb",)
+"""Trackers whose integrations in these modules are made to rewind after a resume."""
+INTEGRATIONS = (
+    "transformers.integrations.integration_utils",
+    "lightning.pytorch.loggers.{}",
+    "pytorch_lightning.loggers.{}",
+)
 TAKEN = [name.strip() for name in os.environ.get("RANKZERO_TAKE", "").split(",") if name.strip()]
 REPORTED = set()
 
@@ -96,9 +105,12 @@ class Taker:
 
     def exec_module(self, module):
         import importlib
+        from contextlib import suppress
 
         name = module.__name__
         self._loading.add(name)
+        with suppress(Exception):
+            tell_supervisor("imported", name)
         try:
             del sys.modules[name]
             try:
@@ -111,14 +123,23 @@ class Taker:
             self._loading.discard(name)
 
 
-def start_diagnosis():
-    """Loads the package under an alias, without its `__init__`.
+def load_aliased(module):
+    """Loads a module of the package under an alias, without the package's `__init__`.
 
     That skips the logger, and leaves the name `rankzero` to the version that the script imports.
     """
-    package = sys.modules[ALIAS] = type(sys)(ALIAS)
-    package.__path__ = [CLIENT]
-    __import__(ALIAS + "._diagnosis.boot", fromlist=["boot"]).boot(report)
+    sys.modules.setdefault(ALIAS, type(sys)(ALIAS)).__path__ = [CLIENT]
+    return __import__("%s.%s" % (ALIAS, module), fromlist=["_"])
+
+
+def watch_integrations(tracker):
+    def hook(module):
+        from rankzero._compat import rewinds
+
+        rewinds.hook(__import__("rankzero._compat.%s.take" % tracker, fromlist=["_"]).TRACKER, module)
+
+    for name in INTEGRATIONS:
+        load_aliased("_diagnosis.imports").when_imported(name.format(tracker), hook)
 
 
 def go_on():
@@ -134,14 +155,21 @@ def go_on():
         sys.modules.setdefault("sitecustomize", ours)
 
 
-IS_SUPPORTED = sys.version_info >= (3, 8)
-for each in TAKEN:
-    if IS_SUPPORTED and each.rstrip("+") in MODULES:
-        sys.meta_path.insert(0, Taker(each.rstrip("+"), each.endswith("+")))
-if IS_SUPPORTED and os.name == "posix" and ALIAS not in sys.modules:
-    try:
-        start_diagnosis()
-    except Exception as error:
-        sys.modules.pop(ALIAS + "._diagnosis.start", None)
-        report("probe", error)
-go_on()
+def install():
+    for each in TAKEN:
+        if each.rstrip("+") in MODULES:
+            sys.meta_path.insert(0, Taker(each.rstrip("+"), each.endswith("+")))
+    if os.name == "posix" and ALIAS not in sys.modules:
+        try:
+            for tracker in {each.rstrip("+") for each in TAKEN}.intersection(INTEGRATED):
+                watch_integrations(tracker)
+            load_aliased("_diagnosis.boot").boot(report)
+        except Exception as error:
+            sys.modules.pop(ALIAS + "._diagnosis.start", None)
+            report("probe", error)
+
+
+if sys.version_info >= (3, 8) and (__name__ == COPY or COPY not in sys.modules):
+    install()
+if __name__ != COPY:
+    go_on()

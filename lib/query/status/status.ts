@@ -27,6 +27,7 @@ import { isInherited } from '../../state/membership/members.ts'
 import { mainTest, outcomeOf, roleViews, type Outcome } from '../../state/outcome.ts'
 import { roleField, roleOf } from '../../state/membership/roles.ts'
 import { byRole } from '../../state/session-facts.ts'
+import { stageOf } from '../../state/stage.ts'
 import type { InstanceBooks, MemberView } from '../../state/types.ts'
 import { lifetimeOf } from '../../state/views.ts'
 import { damagesOf } from './damages.ts'
@@ -121,7 +122,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     reason: session.reason, fault: fault || null,
     ...damages.length === 0 ? {} : { damages }, ranks: largestWorldSize(state.roster, state.timeline),
     ledger: { entries: state.pos, inode: inodeOf(ledgerPath(dir)), stamp: stampOf(ledgerPath(dir)) },
-    ...launchViews(state.timeline), ...continuationsOf(state), ...historyFields(state),
+    ...launchViews(state.timeline), ...continuationsOf(state), ...stageOf(state), ...historyFields(state),
     ...roles.length > 0 && { roles }, ...forkOf(state),
     ...times, ...queuedField(lifetimes, times.endedAt), updatedAt: now,
     ...goodputField(state, workers, times),

@@ -51,9 +51,16 @@ def proc_start(pid: int) -> int:
     return int(fields[19]) if len(fields) > 19 else 0
 
 
-def is_running(pid: int) -> bool:
-    """False for a zombie, too."""
-    return _stat_of(pid)[1][:1] not in ([], ["Z"], ["X"])
+def is_running(pid: int, start: int) -> bool:
+    """False for a zombie, too. `start`: its `proc_start`; without /proc that is 0, and the PID must do."""
+    if start != 0:
+        fields = _stat_of(pid)[1]
+        return len(fields) > 19 and int(fields[19]) == start and fields[0] not in ("Z", "X")
+    try:
+        os.kill(pid, 0)
+    except OSError:
+        return False
+    return True
 
 
 def boot_id() -> str:

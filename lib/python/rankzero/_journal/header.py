@@ -11,6 +11,15 @@ from .._base.format import (
 )
 
 
+def agent_cell_in(path: str, cell: int) -> Optional[float]:
+    """Of a journal that its owner has closed; None if the agent has removed it."""
+    try:
+        with open(path, "rb") as file:
+            return OwnerHeader(None, file.fileno()).agent(cell)
+    except OSError:
+        return None
+
+
 class OwnerHeader:
     def __init__(self, mapped: "Optional[memoryview[int]]", fd: int) -> None:
         """`mapped`: the bytes of the mapping, or None: then `fd` is the header's file."""

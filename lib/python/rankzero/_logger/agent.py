@@ -8,11 +8,14 @@ import os
 import threading
 from typing import Callable, Dict, List, Mapping, NamedTuple, Optional
 
+from .._base.format import BEAT
 from .._base.limits import AGENT_START_PAUSE_MS_MAX, BEAT_STALE_MS, DAEMON_MEMORY, SHELL_MS
+from .._base.messages import say_line
 from .._base.settings import read_path
 from .._base.texts import as_native
 from .._journal.disk_fault import disk_fault_text
 from .._journal.files import shm_dir
+from .._journal.header import agent_cell_in
 from .._journal.writer import Journal, now_ms
 
 DOUBLE_FORK = 'exec </dev/null >/dev/null 2>&1\nexport %s\n"$@" &\n' % DAEMON_MEMORY
@@ -51,15 +54,19 @@ class KeeperOptions(NamedTuple):
     first_start_at: int
     """When the first agent may be started (ms): later where somebody else is expected to do it."""
     say: Callable[[str], None]
+    announces: bool = False
+    """This process prints where its run is, since no supervisor does."""
 
 
 class AgentKeeper:
     def __init__(self, journal: Journal, options: KeeperOptions) -> None:
+        self.job = options.meeting
         self._journal = journal
         self._options = options
         self._started_at: float = float("-inf")
         self._pause = 0
         self._told = False
+        self._announces = options.announces
         self._lock = threading.Lock()
 
     @property
@@ -93,6 +100,19 @@ class AgentKeeper:
         """
         if now >= self._options.first_start_at and self._journal.path:
             self.ensure(now)
+        if self._announces:
+            self.announce(self._journal.run_id())
+
+    def announce(self, run: Optional[str]) -> None:
+        if self._announces and run is not None:
+            self._announces = False
+            say_line(None, "run %s is stored in %s" % (run, os.path.join(self._options.dir, run)))
+
+    def ensure_closed(self) -> None:
+        """As `ensure`, for a closed journal, whose copy in this process keeps its last heartbeat."""
+        beat = agent_cell_in(self._journal.path, BEAT)
+        if beat is not None and abs(now_ms() - beat) >= BEAT_STALE_MS:
+            self.ensure(now_ms())
 
     def ensure(self, now: int) -> None:
         """As `look`, without waiting for somebody else to do it. Never waits for another thread's start."""
@@ -112,7 +132,7 @@ class AgentKeeper:
             self._lock.release()
 
     def _start(self) -> None:
-        cli, meeting, run, directory, env, _, say = self._options
+        cli, meeting, run, directory, env, _, say, _ = self._options
         if cli is not None:
             args = ["agent", "--meeting", meeting, "--dir", directory]
             args += ["--run", run] if run else []

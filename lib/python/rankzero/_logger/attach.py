@@ -27,6 +27,8 @@ class Attached(NamedTuple):
     """The key and name that `rankzero run` was given, if it did not open this run under them."""
     continuation: Mapping[str, Any] = {}
     """See `Continuation` in lib/record/run-state.ts."""
+    stages_since: Optional[int] = None
+    """See `Attached` in lib/launch/attach.ts."""
 
 
 class Request(NamedTuple):
@@ -42,25 +44,39 @@ class Request(NamedTuple):
 def attach(request: Request, say: Callable[[str], None]) -> Attached:
     """Raises RankzeroError if the resume mode cannot be satisfied."""
     env, place = request.env, request.place
-    answer = _from_supervisor(request)
-    if answer is None and (request.mode is not None or (place.is_first and _may_continue(env))):
-        try:
-            answer = ask(env, _arguments(request))
-        except RankzeroError as error:
-            if error.code in REFUSALS or request.mode == "must":
-                raise
-            say(
-                "cannot look up the run to resume: %s. Steps start at 0, and the values may go to a new run. "
-                "%s" % (error.message, error.remedy)
-            )
-    answer = answer or {}
+    told = _from_supervisor(request)
+    if told is None and (request.mode is not None or (place.is_first and _may_continue(env))):
+        return ask_for_run(request, say, {})
+    return _attached_of(told or {}, request)
+
+
+def ask_for_run(request: Request, say: Callable[[str], None], flags: Mapping[str, Any]) -> Attached:
+    """`flags`: further options of the command. Raises as `attach` does."""
+    try:
+        return _attached_of(ask(request.env, _arguments(request, flags)), request)
+    except RankzeroError as error:
+        if error.code in REFUSALS or request.mode == "must":
+            raise
+        say(
+            "cannot look up the run to resume: %s. Steps start at 0, and the values may go to a new run. "
+            "%s" % (error.message, error.remedy)
+        )
+        return _attached_of({}, request)
+
+
+def told_by_supervisor(request: Request) -> Attached:
+    return _attached_of(_object_of(request.env.get("RANKZERO_ATTACHED", "")) or {}, request)
+
+
+def _attached_of(answer: Mapping[str, Any], request: Request) -> Attached:
     return Attached(
-        answer.get("meeting") or place.meeting,
+        answer.get("meeting") or request.place.meeting,
         answer.get("run"),
         answer.get("resumed") is True,
         answer.get("lastStep"),
         answer.get("labels") or {},
         answer.get("continuation") or {},
+        answer.get("stagesSince"),
     )
 
 
@@ -89,7 +105,7 @@ def _from_supervisor(request: Request) -> Optional[Dict[str, Any]]:
     return None if request.mode == ("never" if told.get("resumed") else "must") else told
 
 
-def _arguments(request: Request) -> List[str]:
+def _arguments(request: Request, flags: Mapping[str, Any]) -> List[str]:
     env, pid, identity, place, settings, mode = request
     options = {
         "dir": settings.dir,
@@ -102,6 +118,7 @@ def _arguments(request: Request) -> List[str]:
         "project": settings.project,
         "role": None if identity.role == DEFAULT_ROLE else identity.role,
         "resume": mode or env.get("RANKZERO_RESUME") or None,
+        **flags,
     }
     given = [
         "--%s=%s" % (name, value if name == "dir" else as_native(str(value)))

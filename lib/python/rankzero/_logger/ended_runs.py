@@ -10,10 +10,7 @@ import threading
 from time import monotonic, sleep
 from typing import Callable, Dict, List, NamedTuple, Optional, Set
 
-from .._base.format import BEAT
-from .._base.limits import BEAT_STALE_MS, LOGGER_TICK_MS, READ_OWN_POLL_MS, READ_OWN_RUNS
-from .._journal.header import OwnerHeader
-from .._journal.writer import now_ms
+from .._base.limits import LOGGER_TICK_MS, READ_OWN_POLL_MS, READ_OWN_RUNS
 from .agent import AgentKeeper
 
 
@@ -72,17 +69,9 @@ def _watch() -> None:
 def _deliver(runs: List[EndedRun]) -> List[EndedRun]:
     """Returns the runs that are on their way, and starts an agent if none serves the oldest."""
     pending = [run for run in runs if run.keeper.can_deliver and os.path.exists(run.journal)]
-    if pending and not _has_agent(pending[0].journal):
-        pending[0].keeper.ensure(now_ms())
+    if pending:
+        pending[0].keeper.ensure_closed()
     return pending
-
-
-def _has_agent(journal: str) -> bool:
-    try:
-        with open(journal, "rb") as file:
-            return abs(now_ms() - OwnerHeader(None, file.fileno()).agent(BEAT)) < BEAT_STALE_MS
-    except OSError:
-        return True
 
 
 def wait_until_readable() -> None:

@@ -12,8 +12,9 @@ from typing import Callable, List, NamedTuple, Optional
 from .._base.format import ACKED
 from .._base.limits import BEAT_STALE_MS, EXIT_POLL_MS, EXIT_RUNS_MAX
 from .._journal.exit_mark import ExitMark
-from .._journal.header import OwnerHeader
+from .._journal.header import agent_cell_in
 from .._journal.writer import now_ms
+from . import sigterm
 from .agent import AgentKeeper
 from .pod import PodNews
 from .waiting_line import WaitingLine
@@ -40,14 +41,8 @@ class Delivery(NamedTuple):
 
     def left(self) -> int:
         """Records that are not safe at the aggregator; the agent removes the file after the last one."""
-        try:
-            fd = os.open(self.path, os.O_RDONLY | os.O_CLOEXEC)
-        except OSError:
-            return 0
-        try:
-            return self.last - int(OwnerHeader(None, fd).agent(ACKED))
-        finally:
-            os.close(fd)
+        acked = agent_cell_in(self.path, ACKED)
+        return 0 if acked is None else self.last - int(acked)
 
     def is_pending(self) -> bool:
         if self.mark is None:
@@ -64,11 +59,11 @@ class Delivery(NamedTuple):
         """Whether the agent has more to report to this process. Starts one if there is none."""
         if self.mark is None or not self.mark.is_open or not self.is_pending():
             return False
-        if os.path.exists(self.path):
-            self.keeper.ensure(now_ms())
+        self.keeper.ensure_closed()
         return self.keeper.can_deliver
 
     def free(self, timed_out: bool = False) -> None:
+        self.keeper.announce(self.run_id())
         warning = self._timeout_warning() if timed_out else self.mark.released() if self.mark else None
         if warning:
             self.say(warning)
@@ -125,7 +120,7 @@ def wait_later(delivery: Delivery, exit: int) -> Delivery:
 
 
 def wait_for_all(waited_s: float = 0) -> None:
-    """Until all runs are settled, or the exit timeout is over. `waited_s`: the part of it that is used up."""
+    """Until all runs are settled, or none has for the exit timeout, of which `waited_s` is used up."""
     begun = monotonic() - waited_s
     with _lock:
         waiting = list(_waiting)
@@ -136,10 +131,16 @@ def wait_for_all(waited_s: float = 0) -> None:
         # Of the ranks of a node, which mostly share a terminal, one has the line.
         line = WaitingLine(any(one.is_first for one in waiting))
         while True:
-            waited = monotonic() - begun
+            waited, before = monotonic() - begun, len(waiting)
             waiting = [one for one in waiting if _keeps_waiting(one, waited, line)]
             if not waiting:
                 return
+            if len(waiting) < before and not sigterm.is_received():
+                begun = monotonic()
+            # One agent serves all runs of a job.
+            oldest = {one.keeper.job: one.keeper for one in waiting[::-1] if os.path.exists(one.path)}
+            for keeper in oldest.values():
+                keeper.ensure_closed()
             left, rest_s = sum(one.left() for one in waiting), max(one.timeout_s for one in waiting) - waited
             what = "%d records are still to be delivered" % left if left > 0 else "waiting for the run to end"
             line.show("rankzero: %s, %d s left" % (what, ceil(rest_s)))
@@ -149,11 +150,8 @@ def wait_for_all(waited_s: float = 0) -> None:
 def _keeps_waiting(one: Delivery, waited_s: float, line: WaitingLine) -> bool:
     is_pending = one.is_pending()
     is_late = waited_s >= one.timeout_s
-    if is_pending and not is_late:
-        if os.path.exists(one.path):
-            one.keeper.ensure(now_ms())
-        if one.keeper.can_deliver:
-            return True
+    if is_pending and not is_late and one.keeper.can_deliver:
+        return True
     line.clear()
     one.free(is_pending and is_late)
     return False

@@ -9,6 +9,7 @@ import os
 import signal
 import sys
 import threading
+from contextlib import suppress
 from functools import partial
 from importlib import import_module
 from time import monotonic
@@ -121,6 +122,8 @@ class Lifecycle:
         self.keeper = keeper
         self.autolog: Any = None
         """The `autolog.Auto` of this process, once PyTorch is imported."""
+        self.before_end: List[Callable[[], Any]] = []
+        """Called once, while the run still takes records."""
         self.delivery: Optional[Delivery] = None
         """Set at the end of a run without a supervisor."""
         # An exception that is being handled around init() is no failure: `except ImportError: train()`.
@@ -274,6 +277,9 @@ class Lifecycle:
         recorder, pending = self._recorder, self._pending
         if recorder.detached or os.getpid() != self._pid:
             return
+        while self.before_end:
+            with suppress(Exception):
+                self.before_end.pop(0)()
         if self.autolog is not None and not self._ending:
             self.autolog.flush(recorder)
             self.autolog.report(recorder.state)

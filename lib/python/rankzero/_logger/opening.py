@@ -84,7 +84,7 @@ def open_worker(
     # Programs that this process starts belong to its active run.
     is_separate = bool(options.get("is_separate"))
     before = None if is_separate else leave_mark(format_owner(owner))
-    select_run.begin(place, identity, named)
+    select_run.tell_run(place, identity, named, None)
     supervised = is_supervised(env)
     if not supervised:
         # The run's thread needs it at once. A fork during an import there would leave the child half of it.
@@ -93,14 +93,16 @@ def open_worker(
     # The agent that served our last run finds this one by itself.
     has_parent = place.parent is not None and (identity.pool or identity.role != DEFAULT_ROLE)
     patience = AGENT_PATIENCE_MS if identity.local_rank > 0 or place.nth > 0 or has_parent else 0
+    is_wrapped = bool(env.get("RANKZERO_MEETING") or env.get("RANKZERO_RUN"))
     keeper = AgentKeeper(journal, KeeperOptions(
         cli, place.job, run if place.is_first else None, settings.dir, env,
         now_ms() + (BEAT_STALE_MS if supervised else patience), say,
+        identity.rank == 0 and place.parent is None and not (identity.pool or is_wrapped),
     ))
 
     def leave(exit: int) -> None:
         _release(opened, on_end)
-        select_run.end(place, identity, named, exit)
+        select_run.tell_run(place, identity, named, exit)
 
     body = {**_open_body(identity, settings, options["config"], say), **request, **found.labels}
     body.update(runtime(env))
@@ -110,7 +112,7 @@ def open_worker(
         settings.exit_timeout_ms, identity.launcher in POD_SOURCES,
         lambda: supervised and is_supervised(env), leave,
     ), journal, keeper)
-    opened.role = identity.role
+    opened.role, opened._where = identity.role, place
     _continue(opened, found.resumed, found.last_step, request.get("forkStep"))
     _continue_states(opened, place.meeting, request, found)
     opened._dimensions = [name for name, _ in identity.mesh.get("mesh", ())]
@@ -139,6 +141,9 @@ def open_child(who: Who, owner: Owner, options: Mapping[str, Any]) -> WorkerRun:
     env, _, identity, node, _, say = who
     cli = _find_cli(env, say)
     directory = owner.dir or read_settings({}, env, lambda line: None).dir
+    if options.get("dir") and read_settings({"dir": options["dir"]}, {}, lambda line: None).dir != directory:
+        say("init(dir=) is ignored, because this process logs to its parent's run in %s. "
+            "Pass another name for a separate run." % directory)
     job = owner.job or owner.meeting
     origin = {
         **_origin(who, directory, cli), "meeting": owner.meeting, "run": None, "rank": owner.rank,

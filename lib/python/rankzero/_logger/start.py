@@ -32,7 +32,7 @@ from .._rank.process_group import ask_initialised
 from .._rank.role import is_pool, is_separate_from, role_of
 from .._rank.supervisor_env import is_supervised, with_supervisor_above
 from ..types import Run, SilentRun
-from . import exit_hooks, trials
+from . import exit_hooks, purpose, trials
 from .agent import NATIVE_VARIABLES
 from ..errors import RankzeroError
 from .attach import Request, attach
@@ -40,7 +40,9 @@ from .forking import find_parent, fork_request
 from .child import ChildRun
 from .config import Config
 from .opening import Say, Who, open_child, open_worker
+from .placement_notes import placement_note
 from .resuming import resume_request
+from .stages import Stage
 from .worker_run import WorkerRun
 
 OF_A_RUN = ("RANKZERO_RUN", "RANKZERO_MEETING", "RANKZERO_SUPERVISOR", "RANKZERO_HEAD")
@@ -139,7 +141,7 @@ def _active_or_new(options: Dict[str, Any]) -> Run:
 def _opened(given: Mapping[str, Any]) -> Run:
     options = {**dict.fromkeys(init.__code__.co_varnames[:init.__code__.co_argcount]), **given}
     call = trials.call_of(options)
-    run = _start(options, call.config)
+    run = _start({**options, "purpose": purpose.current()}, call.config)
     if options["config"] is not None:
         run._config = Config(options["config"], run.params)
     run._call, run._given = call, _given(options)
@@ -262,14 +264,14 @@ def _start(options: Dict[str, Any], config: str) -> Run:
     if options.get("is_trial"):
         who = who._replace(identity=trials.alone(who.identity))
         if owner is not None:
-            return _begin(who, select_run.trial_of(who.env, who.facts, owner, config), options)
+            return _begin(who, select_run.trial_of(_caller(who, options, config), owner), options)
     # Our own mark is of a run that is over.
     if owner is not None and owner.pid == who.facts.pid:
         owner = None
     if owner is not None and is_separate_from(owner, who.identity):
         if names_another_key(who.named, owner.named):
             who = _with_mesh(who, options["mesh"])
-            place = select_run.program_of(who.env, who.facts, who.identity, owner, who.named, config)
+            place = select_run.program_of(_caller(who, options, config), owner)
             return _begin(who, place, options)
     elif owner is not None and _has_its_rank(owner, who.identity):
         return _child_of(who, owner, options, config)
@@ -277,12 +279,17 @@ def _start(options: Dict[str, Any], config: str) -> Run:
     directory = read_settings({"dir": options["dir"]}, who.env, lambda line: None).dir
     _forget_ended_run(who.env, directory, who.say)
     key = _shared_key(who, options)
-    place = select_run.where_to(who.env, who.facts, who.identity, who.named, owner, key, config)
-    if place.is_taken:
+    place = select_run.where_to(_caller(who, options, config), owner, key)
+    if place.verdict == "key":
         # As a second rank 0 its values would be rejected.
         who = who._replace(identity=who.identity._replace(pool=True, source=ARGUMENT))
-        place = select_run.where_to(who.env, who.facts, who.identity, who.named, owner, key, config)
     return _begin(who, place, options)
+
+
+def _caller(who: Who, options: Mapping[str, Any], config: str) -> select_run.Caller:
+    why = options["purpose"]
+    config = config or trials.config_digest(why.config)
+    return select_run.Caller(who.env, who.facts, who.identity, who.named, config, why.kind)
 
 
 def _disabled(who: Who, options: Mapping[str, Any]) -> Run:
@@ -361,8 +368,8 @@ def _child_of(who: Who, owner: Owner, options: Mapping[str, Any], config: str) -
                "so it logs to a separate run.")
         if is_trial:
             me = me._replace(identity=trials.alone(me.identity))
-            return _begin(me, select_run.trial_of(me.env, me.facts, owner, config), options)
-        place = select_run.program_of(me.env, me.facts, me.identity, owner, me.named, config)
+            return _begin(me, select_run.trial_of(_caller(me, options, config), owner), options)
+        place = select_run.program_of(_caller(me, options, config), owner)
         return _begin(me, place, options)
 
     continues = any(options.get(name) is not None for name in ("resume", "fork_from", "fork_step"))
@@ -378,14 +385,8 @@ def _child_of(who: Who, owner: Owner, options: Mapping[str, Any], config: str) -
 
 
 def _begin(who: Who, place: select_run.Where, options: Mapping[str, Any]) -> Run:
-    env, say, identity = who.env, who.say, who.identity
-    if not place.is_first:
-        env = {name: value for name, value in env.items() if name not in select_run.OF_FIRST_RUN}
-    if place.is_trial:
-        env = {name: value for name, value in env.items() if name != "RANKZERO_HEAD"}
-    if place.is_trial and identity.role != DEFAULT_ROLE:
-        say("another live process is rank 0 of role '%s', so this one logs to a separate run. To merge "
-            'them, pass rank="auto", or a rank and world_size.' % identity.role)
+    say, identity = who.say, who.identity
+    env = select_run.environment_of(place, who.env, identity)
     settings = read_settings({name: options[name] for name in NAMED}, env, say)
     if settings.overruled and env.get("RANKZERO_RANK", "0") == "0":
         say("%s from init(): under rankzero run, flags and environment variables take precedence."
@@ -394,9 +395,6 @@ def _begin(who: Who, place: select_run.Where, options: Mapping[str, Any]) -> Run
         say("cannot determine which run this rank belongs to (world size %d), "
             "so it logs to a separate run. Start the ranks with rankzero run, "
             "or set MASTER_ADDR and MASTER_PORT for all of them." % identity.world_size)
-    if place.came_before:
-        say("another process with this rank already logged to this run, so values at the same step "
-            "overwrite each other. For separate runs, give each process a name: init(name=…).")
     if identity.source != ARGUMENT:
         _tell_too_large(identity, say)
     if identity.rank == 0 and identity.source != ARGUMENT:
@@ -405,7 +403,21 @@ def _begin(who: Who, place: select_run.Where, options: Mapping[str, Any]) -> Run
     fork = fork_request(options, env if place.is_first else {})
     # Before `attach`, which may create the run.
     parent = find_parent(fork, env, settings.dir, "resume" in request)
-    found = attach(Request(env, who.facts.pid, identity, place, settings, request.get("resume")), say)
+    asked = Request(env, who.facts.pid, identity, place, settings, request.get("resume"))
+    found = attach(asked, say)
+    stage, why = Stage(asked, named_of({**options, "key": None}), found), options["purpose"]
+    # An integration gives its key only to the first training, as a flag does.
+    is_declared = options["key"] is not None and not why.is_integration
+    other = None if (is_declared if place.is_first else settings.key or fork) else stage.find(why.state, say)
+    note = placement_note(place.verdict, identity.role)
+    if note is not None and (place.is_first or not (other or found).resumed):
+        say(note)
+    if other is not None:
+        found, fork, parent, request = other, None, None, {}
+        env = select_run.environment_of(place._replace(meeting=other.meeting), env, identity)
+        code = {name: options[name] for name in NAMED if name != "key"}
+        settings = read_settings(code, env, lambda line: None)
+    request.update(stage.fields())
     if isinstance(parent, RankzeroError) and not found.resumed:
         raise parent
     if fork is not None:

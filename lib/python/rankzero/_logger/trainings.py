@@ -6,8 +6,12 @@ from typing import Any, Dict, Mapping, Optional
 from weakref import WeakKeyDictionary, WeakSet
 
 from .._base import active_run
+from .._rank.select_run import tell_trained
 from ..types import Run, SilentRun
 from . import run_state, start
+from .checkpoints import State
+from .deferred_run import DeferredRun
+from .purpose import opening_for
 from .worker_run import WorkerRun
 
 INHERITED = ("project", "group", "tags", "rank", "world_size", "local_rank", "role", "mesh", "capture")
@@ -27,26 +31,42 @@ def _lock() -> Any:
     return _locks.setdefault(os.getpid(), threading.RLock())
 
 
-def join(options: Mapping[str, Any]) -> Run:
-    """The open run, or else a new one. `options` are the arguments of `init()`."""
+def join(options: Mapping[str, Any], kind: str = "evaluation", state: Optional[State] = None) -> Run:
+    """The open run, or else a new one. `options` are the arguments of `init()`; the rest is a `Purpose`."""
     run = start.current()
-    return run if run is not None and run in _held else _init(options)
+    if run is not None and is_held(run):
+        return run
+    with opening_for(kind, None if state is None else state[run_state.KEY]):
+        return _init(options)
 
 
-def begin(options: Mapping[str, Any], continues: bool = False) -> Run:
-    """The run for a training that is starting. `continues`: it carries on the training in the open run."""
+def begin(options: Mapping[str, Any], continues: bool = False, state: Optional[State] = None) -> Run:
+    """The run for a training that is starting.
+
+    Args:
+        options: The arguments of `init()`.
+        continues: Whether it carries on an earlier training.
+        state: The state in its checkpoint, which shows whether that is the training in the open run.
+    """
     with _lock():
-        run = join(options)
-        if run in _held and not continues and not isinstance(run, SilentRun):
-            run = _next(run, options)
-        _held.setdefault(run, 0)
+        run = join(options, "evaluation" if continues else "training", state)
+        if is_held(run) and not (continues and may_be_of(run, state)) and not isinstance(run, SilentRun):
+            with opening_for("training", None if state is None else state[run_state.KEY]):
+                run = _next(run, options)
+        hold(run)
         return run
 
 
 def begin_boosting(options: Mapping[str, Any], first_round: int) -> Run:
     with _lock():
         run = start.current()
-        return begin(options, run is not None and first_round >= _held.get(run, 0) > 0)
+        return begin(options, first_round >= (1 if run is None else _held.get(run, 1)) > 0)
+
+
+def defer(options: Mapping[str, Any]) -> Run:
+    """The run for what precedes a training: a `DeferredRun` if the open one holds another."""
+    run = join(options)
+    return DeferredRun(run, options.get("config")) if is_held(run) and isinstance(run, WorkerRun) else run
 
 
 def log_round(options: Mapping[str, Any], values: Mapping[str, Any], step: int) -> None:
@@ -57,16 +77,18 @@ def log_round(options: Mapping[str, Any], values: Mapping[str, Any], step: int) 
 
 
 def is_held(run: Any) -> bool:
-    return run is not None and run in _held
+    return run is not None and (run in _held or (run._where is not None and run._where.follows_training))
 
 
-def may_be_of(run: Any, state: Optional[Mapping[str, str]]) -> bool:
+def may_be_of(run: Any, state: Optional[State]) -> bool:
     """False only if the `state_dict()` in a checkpoint shows that another run has saved it."""
     parsed = run_state.parse(state)
     return parsed is None or not isinstance(run, WorkerRun) or run._states.is_own(parsed, run._known_id())
 
 
 def hold(run: Run) -> None:
+    if run not in _held and run._where is not None:
+        tell_trained(run._where)
     _held.setdefault(run, 0)
 
 

@@ -219,7 +219,7 @@ class Owner(NamedTuple):
     last_step: Optional[int] = None
     """Of the run that it resumed."""
     config: str = ""
-    """See job.JobRun."""
+    """A digest of `init(config=)`."""
 
 
 def format_owner(owner: Owner) -> str:

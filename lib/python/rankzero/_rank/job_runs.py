@@ -1,17 +1,12 @@
-"""The file in which the loggers of one node say which runs of their job they have begun (job.py).
-
-As lib/journal/job-runs.ts does it: one JSON line each, appended by one write, so that the order of the lines
-is the same for all who read it. In shared memory only, also where journals are on a disk: that may hang.
-"""
+"""The log of a job's launches and runs on this node. A port of lib/journal/job-runs.ts, which explains it."""
 import json
 import os
-from typing import List, Mapping
+from typing import Any, Dict, List, Mapping
 
 from .._base.bounded_io import is_in_memory
 from .._base.limits import JOB_RUNS_BYTES_MAX
 from .._base.process import own_directory
 from .._journal.files import shm_dir
-from .job import JobRun
 
 
 def job_runs_path(env: Mapping[str, str], job: str) -> str:
@@ -19,9 +14,9 @@ def job_runs_path(env: Mapping[str, str], job: str) -> str:
     return os.path.join(shm if is_in_memory(shm) else shm_dir({}), job + ".runs")
 
 
-def read_job_runs(path: str, launch: str) -> List[JobRun]:
-    """What processes of this launch have begun, in order. Never raises."""
-    found: List[JobRun] = []
+def read_job_log(path: str, launch: str) -> List[Dict[str, Any]]:
+    """The events with this `launch`, in order. Never raises."""
+    found: List[Dict[str, Any]] = []
     try:
         own_directory(os.path.dirname(path))
         with open(path, "rb") as file:
@@ -30,18 +25,17 @@ def read_job_runs(path: str, launch: str) -> List[JobRun]:
         return found
     for line in lines:
         try:
-            fields = json.loads(line)
-            one = JobRun(**{name: fields[name] for name in JobRun._fields if name in fields})
-            if one.launch == launch:
-                found.append(one)
-        except (ValueError, TypeError):
-            pass  # Of another version, or half written by a killed process.
+            event = json.loads(line)
+            if event["launch"] == launch:
+                found.append(event)
+        except (ValueError, TypeError, KeyError):
+            pass  # Half written on a full file system.
     return found
 
 
-def add_job_run(path: str, one: JobRun) -> None:
+def add_to_job_log(path: str, event: Mapping[str, Any]) -> None:
     """Never raises: where it cannot be written, nobody reads it."""
-    line = json.dumps(one._asdict(), separators=(",", ":")).encode() + b"\n"
+    line = json.dumps(event, separators=(",", ":")).encode() + b"\n"
     try:
         own_directory(os.path.dirname(path))
         fd = os.open(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_CLOEXEC | os.O_NOFOLLOW, 0o600)

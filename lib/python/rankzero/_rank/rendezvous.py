@@ -70,7 +70,7 @@ def _meeting_value(env: Env, facts: Facts, identity: Identity) -> Tuple[str, str
     if identity.launcher == "single" and identity.world_size == 1:
         return alone
     # Before Slurm: of mpirun in an allocation, only the daemons on the other nodes run in a step.
-    launch = _launch_of(identity.launcher, env)
+    launch = launch_of(identity.launcher, env)
     if launch is not None:
         return "launch", launch
     if env.get("SLURM_JOB_ID") and is_slurm_step(env):
@@ -88,7 +88,7 @@ def _meeting_value(env: Env, facts: Facts, identity: Identity) -> Tuple[str, str
     master = _master_address(address, port, facts) if address and port else None
     local = identity.local_world_size
     one_node = local == identity.world_size or (local is None and master is None)
-    launcher = _launcher_above(facts) if one_node else None
+    launcher = launcher_above(facts) if one_node else None
     if launcher is not None:
         return "launcher", _spelled(launcher, facts)
     if master is not None:
@@ -101,7 +101,7 @@ def _meeting_value(env: Env, facts: Facts, identity: Identity) -> Tuple[str, str
 
 def _standalone_launcher(env: Env, facts: Facts, identity: Identity) -> Optional[ProcessFact]:
     """A launcher within a Slurm step that has all ranks of its job. A named rendezvous may gain nodes."""
-    launcher = _launcher_above(facts)
+    launcher = launcher_above(facts)
     is_unnamed = re.fullmatch(UNNAMED_RENDEZVOUS, env.get("TORCHELASTIC_RUN_ID", "none"))
     is_whole = identity.local_world_size == identity.world_size and identity.source != ARGUMENT
     return launcher if is_whole and is_unnamed and launcher and launcher.name != "slurmstepd" else None
@@ -112,17 +112,17 @@ def launched_by(meeting: Meeting, facts: Facts) -> Optional[str]:
 
     With it, an aggregator tells the two jobs apart: `<pid>:<start time>:<boot id>`.
     """
-    launcher = _launcher_above(facts) if meeting.source in ("torchelastic", "master") else None
+    launcher = launcher_above(facts) if meeting.source in ("torchelastic", "master") else None
     return None if launcher is None else "%d:%d:%s" % (launcher.pid, launcher.start, facts.boot_id)
 
 
-def _launch_of(source: str, env: Env) -> Optional[str]:
+def launch_of(source: str, env: Env) -> Optional[str]:
     names = next((launcher.launch for launcher in LAUNCHERS if launcher.source == source), ())
     values = [env[name] for name in names if env.get(name)]
     return " ".join(values) if values else None
 
 
-def _launcher_above(facts: Facts) -> Optional[ProcessFact]:
+def launcher_above(facts: Facts) -> Optional[ProcessFact]:
     """The nearest launcher above, looking through shells and other wrappers only."""
     for process in facts.ancestors:
         if process.name in LAUNCHER_NAMES:

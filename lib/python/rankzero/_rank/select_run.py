@@ -1,55 +1,61 @@
-"""Which run this process begins, and with what it tells the others of its node (job.py has the rules)."""
+"""Which run this process begins: its claim, and the job's log. A port of lib/logger/where.ts."""
 import os
-import sys
-from typing import Dict, List, Mapping, NamedTuple, Optional
+from typing import Any, Dict, List, Mapping, NamedTuple, Optional
 
-from .._base.process import Facts, is_running, proc_start
+from .._base.process import Facts, is_running
+from .claim import command_digests, start_of
+from .command import command_words, spawner_pid
 from .detect import DEFAULT_ROLE, SINGLE, Identity, Owner, identify, task_of
-from .job import (
-    JobRun, came_before, first_of, holders_of, holders_of_key, is_next_trial, is_own_program, later_meeting,
-    newest_of, program_base, program_run, trial_base,
-)
-from .job_runs import job_runs_path, read_job_runs, add_job_run
+from .job import later_meeting, named_of, part_of, program_base, trial_base
+from .job_runs import add_to_job_log, job_runs_path, read_job_log
+from .placement import Placement, place
 from .rendezvous import Meeting, is_alone, launched_by, meeting_id, meeting_of_role
 from .role import is_separate_from
-from .supervisor_env import is_supervised
+from .supervisor_env import MARK, is_supervised
 
-OF_FIRST_RUN = (
-    "RANKZERO_NAME", "COMET_START_EXPERIMENT_NAME", "RANKZERO_KEY", "COMET_EXPERIMENT_KEY", "RANKZERO_RESUME",
-)
-"""They name the first run of a job; later ones are named by code."""
+LABELS = {
+    "project": ("RANKZERO_PROJECT", "COMET_PROJECT_NAME", "MLFLOW_EXPERIMENT_NAME"),
+    "name": ("RANKZERO_NAME", "COMET_START_EXPERIMENT_NAME"),
+    "key": ("RANKZERO_KEY", "COMET_EXPERIMENT_KEY"),
+}
 OF_A_LAUNCH = ("meeting", "run", "owner")
 """Sources of a meeting whose job has further runs. After any other, a trial is a job of its own."""
+REUSED = ("master", "parent", "key")
+"""Sources of a meeting that an unrelated job may have had before."""
 
-_counts: Dict[str, int] = {}
-"""Runs that this process has begun, by base."""
+
+class Caller(NamedTuple):
+    """This process, and what its init() was given."""
+
+    env: Mapping[str, str]
+    facts: Facts
+    identity: Identity
+    named: str
+    config: str
+    kind: str
 
 
 class Where(NamedTuple):
+    """See `Where` in lib/logger/where.ts."""
+
     job: str
+    home: str
     base: str
-    nth: int
     meeting: str
-    parent: Optional[str]
-    """Instance of the logger above us, whose rank we may share."""
     launch: Optional[str]
-    """What started us, where it tells jobs apart that meet by the same id."""
+    scope: str
     path: Optional[str]
-    """Where the processes of the job on this node say what they have begun; None: there are no others."""
+    config: str
+    nth: int = 0
+    parent: Optional[str] = None
     alone: bool = False
-    """Nothing says which run this rank of several belongs to."""
-    again: bool = False
-    """See job.JobRun."""
-    came_before: bool = False
-    """See job.came_before."""
     source: str = "owner"
-    """What decided the meeting."""
-    is_taken: bool = False
-    """The process has no rank of its own, and a live process of its job already logs to its run key."""
-    config: str = ""
-    """See job.JobRun."""
-    is_trial: bool = False
-    """The run is of this process alone, although it belongs to a job."""
+    claim: str = ""
+    verdict: str = "joins"
+    is_local: bool = False
+    is_side: bool = False
+    follows_training: bool = False
+    labels: Optional[str] = None
 
     @property
     def is_first(self) -> bool:
@@ -57,38 +63,46 @@ class Where(NamedTuple):
         return self.meeting == self.job
 
 
-def where_to(
-    env: Mapping[str, str], facts: Facts, identity: Identity, named: str, owner: Optional[Owner],
-    key: Optional[str] = None, config: str = "",
-) -> Where:
+_next: Dict[str, Where] = {}
+"""The next run of this process, by `home`. Only its first one needs a decision."""
+
+
+def where_to(me: Caller, owner: Optional[Owner], key: Optional[str] = None) -> Where:
     """`owner`: the logger above us, if we have a rank of our own. `key`: see `meeting_of_role`."""
-    meeting = _meeting_of(env, facts, identity, owner, key)
+    meeting = _meeting_of(me, owner, key)
     job = owner.job or owner.meeting if owner is not None and meeting.source == "owner" else meeting.meeting
-    launch = env["RANKZERO_SUPERVISOR"] if is_supervised(env) else launched_by(meeting, facts)
-    parent = owner.instance or None if owner is not None else None
-    path = None if meeting.source == "alone" else job_runs_path(env, job)
-    where = Where(job, meeting.meeting, 0, meeting.meeting, parent, launch, path, is_alone(meeting, identity))
-    where = where._replace(source=meeting.source, config=config)
-    if task_of(identity) > 0:
-        where = _apart(env, where, "task %d" % task_of(identity))
-    if identity.pool:
-        nth = newest_of(read_job_runs(path, launch or "") if path else [], where.base)
-        return where._replace(nth=nth, meeting=later_meeting(where.base, nth))
-    _claim(where, identity, named)
-    if identity.source == SINGLE and where.path is not None:
-        # The first line decides whose name the run has, also when several begin at once.
-        begun = _begun(where, identity)
-        if any(proc_start(pid) for pid in holders_of_key(begun, named, facts.pid)):
-            return where._replace(is_taken=True)
-        if is_own_program(begun, where.base, named):
-            return _as_program(env, facts, identity, named, where)
-    return _numbered(env, facts, identity, named, where, False)
+    where = _in_job(me, job, meeting.meeting)._replace(
+        parent=owner.instance or None if owner is not None else None,
+        alone=is_alone(meeting, me.identity), source=meeting.source,
+    )
+    if where.launch is None:
+        launch = launched_by(meeting, me.facts)
+        where = where._replace(launch=launch, scope=launch or where.scope)
+    if meeting.source == "alone":
+        where = where._replace(path=None)
+    if task_of(me.identity) > 0:
+        home = trial_base(job, "task %d" % task_of(me.identity))
+        where = _apart(me, where, home)._replace(home=home, is_side=True)
+    return _placed(me, where)
 
 
-def _meeting_of(
-    env: Mapping[str, str], facts: Facts, identity: Identity, owner: Optional[Owner], key: Optional[str]
-) -> Meeting:
+def program_of(me: Caller, owner: Owner) -> Where:
+    """A program that a logger's process started, and that names an experiment of its own."""
+    job = owner.job or owner.meeting
+    return _placed(me, _in_job(me, job, program_base(job, me.named))._replace(is_side=True))
+
+
+def trial_of(me: Caller, owner: Owner) -> Where:
+    """A child or thread of a logger that runs a trial."""
+    job, facts = owner.job or owner.meeting, me.facts
+    home = trial_base(job, "%s %d %d %d" % (facts.boot_id, facts.pidns, facts.pid, facts.proc_start))
+    where = _next.get(home) or _in_job(me, job, home)
+    return where._replace(config=me.config, is_side=True, is_local=True)
+
+
+def _meeting_of(me: Caller, owner: Optional[Owner], key: Optional[str]) -> Meeting:
     """A rank that a logger started (Lightning, torch.multiprocessing.spawn) is one of its present run."""
+    env, facts, identity = me.env, me.facts, me.identity
     if owner is not None and owner.instance:
         if owner.world_size in (1, identity.world_size) or is_separate_from(owner, identity):
             return Meeting(owner.meeting, "owner")
@@ -98,117 +112,118 @@ def _meeting_of(
     return meeting
 
 
-def _as_program(env: Mapping[str, str], facts: Facts, identity: Identity, named: str, where: Where) -> Where:
-    where = where._replace(base=program_base(where.job, named))
-    _claim(where, identity, named)
-    return _numbered(env, facts, identity, named, where, True)
+def _in_job(me: Caller, job: str, home: str) -> Where:
+    launch = me.env[MARK] if is_supervised(me.env) else None
+    return Where(job, home, home, home, launch, me.env.get(MARK, ""), job_runs_path(me.env, job), me.config)
 
 
-def _numbered(
-    env: Mapping[str, str], facts: Facts, identity: Identity, named: str, where: Where, is_program: bool
-) -> Where:
-    mine = _line(where, identity, named)
-    restarted = env.get("TORCHELASTIC_RESTART_COUNT", "0") != "0"
-    begun = _begun(where, identity)
-    holders = holders_of(begun, where.base, facts.pid) if _is_solo(identity) else []
-    if _is_held(holders, mine, restarted or is_program):
-        return _next_of(_apart(env, where, _name_of(facts)))
-    nth = _counts.get(where.base)
-    again = False
-    if nth is None and is_program:
-        nth = program_run(begun, where.base, identity.rank, facts.pid)
-    elif nth is None:
-        nth, again = first_of(begun, where.base, identity.rank, facts.pid, restarted)
-    meeting = later_meeting(where.base, nth)
-    before = came_before(begun, meeting, mine, restarted)
-    return where._replace(nth=nth, meeting=meeting, again=again, came_before=before)
-
-
-def _is_held(holders: List[JobRun], mine: JobRun, may_follow: bool) -> bool:
-    """Whether this process must leave the base to others. `may_follow`: one that has exited is no reason."""
-    if not holders or mine.base in _counts:
-        return False
-    if any(is_running(one.pid) for one in holders):
-        return True
-    if may_follow or mine.role != DEFAULT_ROLE:
-        return False
-    process = sys.modules.get("multiprocessing.process")
-    is_worker = process is not None and process.parent_process() is not None
-    return is_worker or bool(_counts) or is_next_trial(holders[-1], mine)
-
-
-def _is_solo(identity: Identity) -> bool:
-    return identity.world_size == 1 and not identity.pool
-
-
-def _claim(where: Where, identity: Identity, named: str) -> None:
-    """Call it once per base: after a second claim, two processes could each find the other one ahead."""
-    if where.path is not None and _is_solo(identity):
-        add_job_run(where.path, _line(where, identity, named)._replace(meeting=""))
-
-
-def _begun(where: Where, identity: Identity) -> List[JobRun]:
-    lines = [] if where.path is None else read_job_runs(where.path, where.launch or "")
-    return [one for one in lines if one.role == identity.role]
-
-
-def _apart(env: Mapping[str, str], where: Where, who: str) -> Where:
-    base = trial_base(where.job, who)
-    where = where._replace(base=base, meeting=base, parent=None, is_trial=True)
-    if where.source in OF_A_LAUNCH:
+def _apart(me: Caller, where: Where, base: str) -> Where:
+    where = where._replace(base=base, meeting=base, parent=None)
+    if where.source in OF_A_LAUNCH or me.identity.world_size > 1:
         return where
-    return where._replace(job=base, path=job_runs_path(env, base))
+    return where._replace(job=base, path=job_runs_path(me.env, base))
 
 
-def _name_of(facts: Facts) -> str:
-    return "%s %d %d %d" % (facts.boot_id, facts.pidns, facts.pid, facts.proc_start)
-
-
-def _next_of(where: Where) -> Where:
-    nth = _counts.get(where.base, 0)
-    return where._replace(nth=nth, meeting=later_meeting(where.base, nth))
-
-
-def _below(env: Mapping[str, str], owner: Owner, config: str) -> Where:
-    job = owner.job or owner.meeting
-    launch = env["RANKZERO_SUPERVISOR"] if is_supervised(env) else None
-    return Where(job, job, 0, job, None, launch, job_runs_path(env, job), config=config)
-
-
-def program_of(
-    env: Mapping[str, str], facts: Facts, identity: Identity, owner: Owner, named: str, config: str
-) -> Where:
-    """A program that a logger's process started, and that names an experiment of its own."""
-    return _as_program(env, facts, identity, named, _below(env, owner, config))
-
-
-def trial_of(env: Mapping[str, str], facts: Facts, owner: Owner, config: str) -> Where:
-    """A child or thread of a logger that runs a trial."""
-    return _next_of(_apart(env, _below(env, owner, config), _name_of(facts)))
-
-
-def begin(where: Where, identity: Identity, named: str) -> None:
-    """The run is open: the next one of this process is another."""
-    _counts[where.base] = where.nth + 1
-    _tell(where, identity, named, None)
-
-
-def end(where: Where, identity: Identity, named: str, exit: int) -> None:
-    _tell(where, identity, named, exit)
-
-
-def _tell(where: Where, identity: Identity, named: str, exit: Optional[int]) -> None:
-    if where.path is not None and not (identity.pool and where.is_first):
-        add_job_run(where.path, _line(where, identity, named)._replace(exit=exit))
-
-
-def _line(where: Where, identity: Identity, named: str) -> JobRun:
-    return JobRun(
-        where.base, where.nth, where.meeting, identity.rank, identity.world_size, os.getpid(),
-        where.launch or "", named, where.again, None, identity.role, where.config,
+def _placed(me: Caller, where: Where) -> Where:
+    known = None if me.identity.pool else _next.get(where.home)
+    if known is not None:
+        return known._replace(config=me.config)
+    if where.path is None:
+        return where
+    claim = _claim_of(me, where)
+    found = _decide(where.path, claim)
+    is_pool = me.identity.pool or found.verdict == "key"
+    if found.base != where.home:
+        where = _apart(me, where, found.base)._replace(labels=found.labels)
+    where = where._replace(
+        nth=found.nth, meeting=later_meeting(found.base, found.nth), claim=claim["claim"],
+        verdict=found.verdict, follows_training=found.follows_training,
+        is_local=claim["nodes"] == 1 and not is_pool and (where.is_side or found.base != where.home),
     )
+    if not is_pool:
+        _next[where.home] = where
+    return where
+
+
+def _claim_of(me: Caller, where: Where) -> Dict[str, Any]:
+    env, facts, identity = me.env, me.facts, me.identity
+    start = start_of(env, facts, identity, is_supervised(env))
+    is_unsure = where.source in REUSED or (start["nodes"] != 1 and where.source not in OF_A_LAUNCH)
+    return {
+        **start, "claim": os.urandom(8).hex(), "home": where.home, "under": where.parent or "",
+        "role": "" if identity.role == DEFAULT_ROLE else identity.role,
+        "rank": identity.rank, "world": identity.world_size,
+        "kind": "pool" if identity.pool else "side" if where.is_side else me.kind,
+        "plain": identity.source == SINGLE and not where.is_side,
+        "pinned": identity.world_size > 1 and is_unsure, "spawner": spawner_pid(),
+        "command": command_digests(command_words(identity.world_size)),
+        "named": me.named, "labels": _labels_of(env), "config": me.config,
+        "launch": where.scope, "pid": facts.pid, "start": facts.proc_start, "thread": 0,
+    }
+
+
+def _decide(path: str, claim: Dict[str, Any]) -> Placement:
+    events = read_job_log(path, claim["launch"])
+    mine = {**claim, "exited": _newly_exited(events)}
+    # A pool may have thousands of members, and none decides anything.
+    if claim["kind"] != "pool":
+        add_to_job_log(path, mine)
+        events = read_job_log(path, claim["launch"])
+    is_logged = any(event.get("claim") == claim["claim"] for event in events)
+    return place(events if is_logged else [*events, mine])[claim["claim"]]
+
+
+def _newly_exited(events: List[Dict[str, Any]]) -> List[str]:
+    claims = [event for event in events if "home" in event]
+    known = {gone for one in claims for gone in one["exited"]} | {one.claim for one in _next.values()}
+    # Any other claim with this PID is of a program that exec has replaced.
+    return [
+        one["claim"] for one in claims
+        if one["claim"] not in known
+        and (one["pid"] == os.getpid() or not is_running(one["pid"], one["start"]))
+    ]
+
+
+def _labels_of(env: Mapping[str, str]) -> str:
+    return named_of({part: next(filter(None, map(env.get, names)), None) for part, names in LABELS.items()})
+
+
+def environment_of(where: Where, env: Mapping[str, str], identity: Identity) -> Dict[str, str]:
+    """`env` without what holds only for the job's first run."""
+    own, labels = dict(env), _labels_of(env)
+    for part, more in () if where.is_first else (("name", ()), ("key", ("RANKZERO_RESUME",))):
+        if part_of(labels, part) in (None, part_of(where.labels or labels, part)):
+            for name in (*LABELS[part], *more):
+                own.pop(name, None)
+    if where.is_local:
+        own.pop("RANKZERO_HEAD", None)
+    elif where.base != where.home and where.launch is None and identity.rank == identity.local_rank:
+        # The supervisor's node may have no rank, and would then never hear of this run.
+        own.update({"RANKZERO_HEAD": os.uname().nodename} if "RANKZERO_HEAD" in own else {})
+    return own
+
+
+def tell_run(where: Where, identity: Identity, named: str, exit: Optional[int]) -> None:
+    """The run is open, so the next one of this process is another; or it has ended with `exit`."""
+    if exit is None and not identity.pool:
+        _next[where.home] = where._replace(
+            nth=where.nth + 1, meeting=later_meeting(where.base, where.nth + 1), verdict="joins",
+            follows_training=False, labels=None,
+        )
+    if where.path is not None and not (identity.pool and where.is_first):
+        add_to_job_log(where.path, {
+            "claim": where.claim, "base": where.base, "nth": where.nth, "meeting": where.meeting,
+            "rank": identity.rank, "world": identity.world_size, "pid": os.getpid(), "launch": where.scope,
+            "named": named, "exit": exit, "local": where.is_local,
+        })
+
+
+def tell_trained(where: Where) -> None:
+    """A framework integration has begun to train in the run, so that of a later launch needs another."""
+    if where.path is not None and where.nth == 0:
+        add_to_job_log(where.path, {"trained": where.base, "launch": where.scope})
 
 
 def forget() -> None:
     """In a forked child: it has begun nothing yet."""
-    _counts.clear()
+    _next.clear()

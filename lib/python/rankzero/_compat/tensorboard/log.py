@@ -6,6 +6,7 @@ from ..._base import active_run
 from ..._base.messages import say_once
 from ..._base.values import number_of, plain
 from ..._logger import start
+from ..._logger.purpose import opening_for
 from ..._logger.worker_run import WorkerRun
 from ..._media.histogram import Bins
 from ...types import Run
@@ -37,7 +38,9 @@ class Log:
             run = place[0].run
             if active_run.opened in (run, None) or not _has_ended(run):
                 return place
-        run = active_run.of_thread() or active_run.opened or start.init()
+        # In TensorBoard, the directory identifies a run.
+        with opening_for("script", config={"directory": self._path}):
+            run = active_run.of_thread() or active_run.opened or start.init()
         if _directories is None or _has_ended(_directories.run):
             _directories = Directories(run)
         is_new = self._path not in _directories.by_path

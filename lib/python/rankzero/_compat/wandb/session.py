@@ -13,6 +13,7 @@ from ..._base.bounded_io import read_aside
 from ..._base.bucket_dir import is_bucket_url
 from ..._logger import exit_hooks, start
 from ..._logger.config import Config
+from ..._logger.purpose import opening_for
 from ...errors import RankzeroError
 from ...types import Run as OurRun
 from ...types import SilentRun
@@ -107,7 +108,8 @@ class Session:
             capture = False if setting_of("console", {}, settings, os.environ) == "off" else None
             root = str(options.get("dir") or os.environ.get("WANDB_DIR"))
             own = {"config": config, "capture": capture, "dir": root if is_bucket_url(root) else None}
-            run = _start({**described, **own, **target.options}, is_mirror)
+            with opening_for("script" if target.id else "drop-in"):
+                run = _start({**described, **own, **target.options}, is_mirror)
         session = cls(run, target, described, setting_of("mode", options, settings, os.environ) == "shared")
         if run.resumed:
             session._restore()
@@ -176,6 +178,12 @@ class Session:
             forget_id(self._target)
         self.run.end()
 
+    def rewound(self) -> None:
+        """The restored minimum or maximum may be of an abandoned step, so the stored rows are read."""
+        if self.run.resumed and self._store.inherited is None:
+            self._store.forget_aggregates()
+            self._store.inherited = self._inherited_values
+
     def _activate(self) -> None:
         active.append(self)
         # Exit handlers run in reverse order, so this one must be registered after the run's own.
@@ -193,11 +201,11 @@ class Session:
 
         run, last = self.run, self.starting_step - 1
         try:
-            parent = read_run(str(run._parent_dir), None)
+            parent = read_run(str(run._parent_dir or run.dir), None)
             rows = parent.rows(name, role=run.role, steps=(0, last)) if last >= 0 else ()
             return [float(row["value"]) for row in rows if row["metric"] == name and row["value"] is not None]
         except RankzeroError as error:
-            say_once("wandb", "summary of a fork", "it omits the copied values: %s" % error.message)
+            say_once("wandb", "summary", "it omits the values from before this job: %s" % error.message)
             return []
 
     def _restore(self) -> None:

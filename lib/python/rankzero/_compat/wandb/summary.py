@@ -75,7 +75,7 @@ class SummaryStore:
         that by column keeps it off the hot path."""
         self._batch_values = 0
         self.inherited: Optional[Callable[[str], Sequence[float]]] = None
-        """In a fork: reads the values of a metric that were copied from the parent."""
+        """In a fork or after a rewind: reads the values of a metric from before this job."""
         self._completed: Set[str] = set()
 
     def commit(self, row: Mapping[str, Any], step: int) -> None:
@@ -163,6 +163,10 @@ class SummaryStore:
             aggregate = self._aggregates[name] = Aggregate(numbers[0])
             aggregate.min, aggregate.max = min(numbers), max(numbers)
         self._assigned.update(assigned)
+
+    def forget_aggregates(self) -> None:
+        self._aggregate()
+        self._aggregates.clear()
 
     def save(self) -> None:
         """Stores what the run cannot derive from its metrics: strings, aggregates, replaced assignments."""

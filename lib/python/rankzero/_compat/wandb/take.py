@@ -8,7 +8,11 @@ from types import ModuleType
 from typing import Any, Optional
 
 from ..._base.interrupts import is_foreign
+from ..rewinds import Tracker
 from ..shims import environment, say_once
+from .session import active
+
+TRACKER = Tracker("wandb", lambda: active[-1].run if active else None, False, lambda: active[-1].rewound())
 
 
 def load(name: str, is_beside: bool) -> ModuleType:

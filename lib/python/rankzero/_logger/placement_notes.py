@@ -1,0 +1,31 @@
+"""What a launch prints about the run that it got. A port of lib/logger/placement-notes.ts."""
+
+from typing import Optional
+
+from .._rank.detect import DEFAULT_ROLE
+
+NEW_RUN_REASONS = {
+    "several": "the job has had several runs, and it may repeat or skip any of them",
+    "running": "another launch of this job is still running",
+    "name": "it has another project, name or key than the job's first run",
+    "config": "its config is not known to equal that of the job's first run",
+    "training": "the job's first run holds another training",
+    "drop-in": "it passes no ID of a run to continue",
+}
+WARNINGS = {
+    "follows": "another process with this rank already logged to this run, so values at the same step "
+    "overwrite each other. For separate runs, give each process a name: init(name=…).",
+    "nodes": "this launch stays in the job's first run, and overwrites values at the same step, because its "
+    "nodes cannot agree on a new run. Put rankzero run in front of each launcher, instead of the script.",
+}
+
+
+def placement_note(verdict: str, role: str) -> Optional[str]:
+    if verdict == "running" and role != DEFAULT_ROLE:
+        return (
+            "another live process is rank 0 of role '%s', so this one logs to a separate run. To merge "
+            'them, pass rank="auto", or a rank and world_size.' % role
+        )
+    if verdict in NEW_RUN_REASONS:
+        return "this launch starts a new run, because %s." % NEW_RUN_REASONS[verdict]
+    return WARNINGS.get(verdict)

@@ -1,0 +1,38 @@
+"""Lets a drop-in or framework integration say why it calls `init()`, which helps to choose the run."""
+
+import threading
+from contextlib import contextmanager
+from typing import Any, Iterator, NamedTuple, Optional
+
+
+class Purpose(NamedTuple):
+    kind: str = "script"
+    """See `RunClaim` in lib/rank/claim.ts."""
+    state: Optional[str] = None
+    """The state in the checkpoint that the caller has loaded."""
+    config: Any = None
+    """Tells runs apart in place of a config, and is not logged."""
+
+    @property
+    def is_integration(self) -> bool:
+        return self.kind in ("training", "evaluation")
+
+
+class _Thread(threading.local):
+    purpose = Purpose()
+
+
+_thread = _Thread()
+
+
+def current() -> Purpose:
+    return _thread.purpose
+
+
+@contextmanager
+def opening_for(kind: str, state: Optional[str] = None, config: Any = None) -> Iterator[None]:
+    before, _thread.purpose = _thread.purpose, Purpose(kind, state, config)
+    try:
+        yield
+    finally:
+        _thread.purpose = before

@@ -1,0 +1,93 @@
+"""What a process tells the others of its node when it first calls `init()`. Pure.
+
+A port of lib/rank/claim.ts, which explains the fields.
+"""
+
+import re
+from typing import Any, Dict, List, NamedTuple, Optional, Sequence
+
+from .._base.digest import digest_of
+from .._base.process import Facts
+from .detect import Identity
+from .launchers import LOOPBACK, POD_SOURCES, Env, jax_coordinator
+from .rendezvous import head_candidates, launch_of, launcher_above
+
+COMMAND_WORDS_MAX = 128
+
+
+class RunClaim(NamedTuple):
+    id: str
+    master: str
+    launcher: str
+    node: Optional[int]
+    nodes: int
+    restarts: Optional[int]
+    claim: str
+    home: str
+    under: str
+    role: str
+    rank: int
+    world: int
+    kind: str
+    plain: bool
+    pinned: bool
+    spawner: int
+    command: List[str]
+    named: str
+    labels: str
+    config: str
+
+
+def command_digests(words: Sequence[str]) -> List[str]:
+    """A digest of each word, because arguments may hold secrets."""
+    rest = ["\0".join(words[COMMAND_WORDS_MAX:])] if len(words) > COMMAND_WORDS_MAX else []
+    return [digest_of(word)[:8] for word in (*words[:COMMAND_WORDS_MAX], *rest)]
+
+
+def start_of(env: Env, facts: Facts, identity: Identity, is_supervised: bool) -> Dict[str, Any]:
+    """The fields of a claim that say who started the process."""
+    is_elastic = identity.launcher == "torchelastic"
+    is_launched = all(other.source != identity.launcher for other in identity.conflicts)
+    launch_id = _launch_id_of(env, identity.launcher) if is_launched else ""
+    local = None if identity.source in POD_SOURCES else identity.local_world_size
+    above = launcher_above(facts)
+    process = "%d %d" % (above.pid, above.start) if above and above.name != "slurmstepd" else ""
+    directory = env.get("TORCHELASTIC_ERROR_FILE", "").rpartition("/attempt_")[0] if is_elastic else ""
+    count = env.get("TORCHELASTIC_RESTART_COUNT", "")
+    return {
+        "id": launch_id,
+        "master": "" if launch_id else _master_of(env),
+        "launcher": directory or process,
+        "node": 0 if local == identity.world_size else identity.node_rank,
+        "nodes": _nodes_of(env, identity._replace(local_world_size=local), is_supervised),
+        "restarts": int(count) if re.fullmatch("[0-9]{1,9}", count) else 0 if is_elastic else None,
+    }
+
+
+def _launch_id_of(env: Env, launcher: str) -> str:
+    if launcher.startswith("slurm"):
+        return "%s.%s" % (env.get("SLURM_JOB_ID", ""), env.get("SLURM_STEP_ID", ""))
+    found = env.get("TORCHELASTIC_RUN_ID") if launcher == "torchelastic" else launch_of(launcher, env)
+    return "" if found is None or found == "none" else found
+
+
+def _master_of(env: Env) -> str:
+    host, port = env.get("MASTER_ADDR"), env.get("MASTER_PORT")
+    if not port:
+        host, port = jax_coordinator(env)
+    if not host or not port:
+        return ""
+    return "%s:%s" % ("127.0.0.1" if host in ("localhost", "0.0.0.0", "::1") else host, port)
+
+
+def _nodes_of(env: Env, identity: Identity, is_supervised: bool) -> int:
+    world, local = identity.world_size, identity.local_world_size
+    if world <= (1 if local is None else local):
+        return 1
+    is_wide = env.get("RANKZERO_SECRET_FILE") or head_candidates(env, world, local)
+    may_be_here = local is None or re.fullmatch(LOOPBACK, env.get("MASTER_ADDR", ""))
+    if is_supervised and not is_wide and may_be_here:
+        return 1
+    if (identity.launcher == "openmpi" and not env.get("SLURM_JOB_ID")) or "CROSS_RANK" in env:
+        return 0
+    return -(-world // (local or 1))

@@ -1,0 +1,104 @@
+"""A launch: the ranks of one program on this node. Pure. A port of lib/rank/launch.ts, which explains it."""
+
+from typing import NamedTuple, Optional, Sequence
+
+from .claim import RunClaim
+
+
+class Begun(NamedTuple):
+    base: str
+    nth: int
+    named: str
+    exit: Optional[int]
+
+
+class Member:
+    def __init__(self, claim: RunClaim) -> None:
+        self.claim = claim
+        self.run: Optional[Begun] = None
+        self.has_exited = False
+
+    @property
+    def exit(self) -> Optional[int]:
+        return None if self.run is None else self.run.exit
+
+    @property
+    def has_failed(self) -> bool:
+        return self.has_exited and self.run is not None and self.run.exit != 0
+
+
+class Launch:
+    def __init__(self, first: Member, base: str, retries: Optional["Launch"]) -> None:
+        self.members = [first]
+        self.base = base
+        self.retries = retries
+        self.follows_training = False
+
+    @property
+    def is_live(self) -> bool:
+        return not all(one.has_exited for one in self.members)
+
+    def seat_of(self, rank: int) -> Optional[Member]:
+        return next((one for one in self.members if one.claim.rank == rank), None)
+
+    def has_same_start(self, mine: RunClaim) -> bool:
+        """Nothing shows that another launcher has started the claim's process."""
+        return all(_is_same_start(one.claim, mine) for one in self.members)
+
+    def likeness(self, mine: RunClaim) -> int:
+        is_same_command = any(one.claim.command == mine.command for one in self.members)
+        return is_same_command + any(_describe_same_run(one.claim, mine) for one in self.members)
+
+
+def repeats(earlier: RunClaim, mine: RunClaim) -> bool:
+    """The same command, perhaps with added arguments."""
+    words = iter(mine.command)
+    is_same_script = bool(mine.command) and mine.command[:1] == earlier.command[:1]
+    return is_same_script and all(word in words for word in earlier.command)
+
+
+def find_launch(launches: Sequence[Launch], mine: RunClaim) -> Optional[Launch]:
+    """The launch that a rank belongs to, or None if it begins the next one."""
+    started = [] if mine.world == 1 else [one for one in launches if one.has_same_start(mine)]
+    vacant = [one for one in started if one.seat_of(mine.rank) is None and _awaits(one, mine)]
+    if vacant:
+        return max(vacant, key=lambda one: one.likeness(mine))
+    return next((one for one in started if _is_duplicate(one.seat_of(mine.rank), mine)), None)
+
+
+def find_retried(launches: Sequence[Launch], mine: RunClaim) -> Optional[Launch]:
+    for launch in reversed(launches):
+        seat = launch.seat_of(mine.rank)
+        if seat is not None and launch.has_same_start(mine):
+            return launch if seat.has_failed and _is_retry(seat, mine) else None
+    return None
+
+
+def _agree(a: str, b: str) -> bool:
+    return a == b or not a or not b
+
+
+def _is_same_start(a: RunClaim, b: RunClaim) -> bool:
+    is_beside = a.node is not None and a.node == b.node
+    if is_beside and not (_agree(a.launcher, b.launcher) and a.restarts == b.restarts):
+        return False
+    return a.world == b.world and a.id == b.id and _agree(a.master, b.master)
+
+
+def _describe_same_run(a: RunClaim, b: RunClaim) -> bool:
+    return a.config == b.config and a.named == b.named
+
+
+def _is_retry(seat: Member, mine: RunClaim) -> bool:
+    return repeats(seat.claim, mine) or seat.claim.config == mine.config
+
+
+def _awaits(launch: Launch, mine: RunClaim) -> bool:
+    replaced = None if launch.retries is None else launch.retries.seat_of(mine.rank)
+    return replaced is None or _is_retry(replaced, mine) or launch.likeness(mine) > 0
+
+
+def _is_duplicate(seat: Optional[Member], mine: RunClaim) -> bool:
+    if seat is None or seat.has_exited:
+        return False
+    return seat.exit is None and _describe_same_run(seat.claim, mine)

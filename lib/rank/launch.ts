@@ -1,0 +1,80 @@
+/** A launch: the ranks of one program, as far as they have called `init()` on this node. Pure. */
+import type { RunClaim } from './claim.ts'
+
+export interface Member {
+  claim: RunClaim
+  /** Its latest run; null until `init()` has succeeded. `exit` is null until it ends that run. */
+  run: { base: string; nth: number; named: string; exit: number | null } | null
+  hasExited: boolean
+}
+
+export interface Launch {
+  /** The first one has decided for all. */
+  members: [Member, ...Member[]]
+  /** The rendezvous ID of its first run. */
+  base: string
+  /** The launch whose failed ranks it replaces. The others may never come. */
+  retries: Launch | null
+  /** It continues a run in which an earlier program has finished a training. */
+  followsTraining: boolean
+}
+
+export const hasFailed = ({ hasExited, run }: Member): boolean => hasExited && run !== null && run.exit !== 0
+
+export const isLive = ({ members }: Launch): boolean => members.some(({ hasExited }) => !hasExited)
+
+export const seatOf = ({ members }: Launch, rank: number): Member | undefined =>
+  members.find(({ claim }) => claim.rank === rank)
+
+/** The same command, perhaps with added arguments. */
+export function repeats(earlier: RunClaim, { command }: RunClaim): boolean {
+  let found = 0
+  for (const word of command) if (word === earlier.command[found]) found++
+  return found > 0 && found === earlier.command.length && command[0] === earlier.command[0]
+}
+
+const agree = (a: string, b: string): boolean => a === b || a === '' || b === ''
+
+/** Nothing shows that another launcher has started the claim's process. */
+export const hasSameStart = ({ members }: Launch, mine: RunClaim): boolean =>
+  members.every(({ claim }) => {
+    const isBeside = claim.node !== null && claim.node === mine.node
+    if (isBeside && !(agree(claim.launcher, mine.launcher) && claim.restarts === mine.restarts)) return false
+    return claim.world === mine.world && claim.id === mine.id && agree(claim.master, mine.master)
+  })
+
+const isRetry = (seat: Member | undefined, mine: RunClaim): boolean =>
+  seat !== undefined && (repeats(seat.claim, mine) || seat.claim.config === mine.config)
+
+const describesSameRun = (a: RunClaim, b: RunClaim): boolean => a.config === b.config && a.named === b.named
+
+function likeness({ members }: Launch, mine: RunClaim): number {
+  const isSameCommand = members.some(({ claim }) => claim.command.join() === mine.command.join())
+  return Number(isSameCommand) + Number(members.some(({ claim }) => describesSameRun(claim, mine)))
+}
+
+/**
+ * The launch that a rank belongs to, or undefined if it begins the next one.
+ * Names and configs only choose among launches that lack this rank; they never split one.
+ */
+export function findLaunch(launches: readonly Launch[], mine: RunClaim): Launch | undefined {
+  const started = mine.world === 1 ? [] : launches.filter((launch) => hasSameStart(launch, mine))
+  const vacant = started.filter((launch) => {
+    const replaced = launch.retries === null ? undefined : seatOf(launch.retries, mine.rank)
+    const isAwaited = replaced === undefined || isRetry(replaced, mine) || likeness(launch, mine) > 0
+    return seatOf(launch, mine.rank) === undefined && isAwaited
+  })
+  // A second copy of a live rank is a rank conflict, which the aggregator reports.
+  const isDuplicate = (launch: Launch): boolean => {
+    const seat = seatOf(launch, mine.rank)
+    return seat?.hasExited === false && seat.run?.exit == null && describesSameRun(seat.claim, mine)
+  }
+  return vacant.sort((a, b) => likeness(b, mine) - likeness(a, mine))[0] ?? started.find(isDuplicate)
+}
+
+/** See `Launch.retries`. */
+export function findRetried(launches: readonly Launch[], mine: RunClaim): Launch | null {
+  const last = launches.findLast((launch) => hasSameStart(launch, mine) && seatOf(launch, mine.rank))
+  const seat = last && seatOf(last, mine.rank)
+  return last && seat && hasFailed(seat) && isRetry(seat, mine) ? last : null
+}

@@ -1,0 +1,231 @@
+/** Guarantee 8: which run each launch gets. Both clients replay every log of this file. */
+import { expect, it } from 'vitest'
+import { identify, namedOf, place, startOf, type Env } from '../../lib/rank/index.ts'
+import { python } from '../python/kit.ts'
+import { random } from '../scenario/harness.ts'
+import { sized } from '../setup/tier.ts'
+import { byHand, byMpirun, byTorchrun, FACTS, HOME, JobLog, type Call } from './job-log.ts'
+import { expectedRuns, generate, type Line, type Script } from './scripts.ts'
+
+/** What the process does before the next one calls `init()`. By default, it finishes and exits. */
+type Step = Call & {
+  after?: 'lives' | 'fails' | 'is killed' | 'raises' | 'trains' | 'dies in its second run'
+}
+
+const rank = (n: number, more: Step = {}, port = 0): Step => ({ env: byHand(n, 2, port), ...more })
+const pair = (more: Step = {}, port = 0): Step[] => [rank(0, more, port), rank(1, more, port)]
+const torchrun = (n: number, launcher: number, more: Step = {}, restarts = 0, world = 2): Step => ({
+  env: byTorchrun(byHand(n, world, restarts), launcher, restarts),
+  ...more,
+})
+const onNodes = (nodes: number, more: Step = {}): Step => ({ env: byHand(0, nodes, 0, 1), ...more })
+const [X, Y] = [{ config: 'x' }, { config: 'y' }]
+const [LIVES, FAILS] = [{ after: 'lives' }, { after: 'fails' }] as const
+
+/** The run of each process as a letter, A being the job's first, and the last verdict that was made. */
+const CASES: [what: string, Step[], runs: string, verdict: string][] = [
+  ['ranks with different names', [rank(0, { code: { name: 'a' } }), rank(1, Y)], 'AA', 'first'],
+  ['two stages on one port', [...pair(X), ...pair(Y)], 'AABB', 'config'],
+  ['a rank that is a program ahead', [rank(0, X), rank(0, Y), rank(1, X), rank(1, Y)], 'ABAB', 'config'],
+  ['… with equal configs', [rank(0, LIVES), rank(1), rank(1)], 'AAA', 'follows'],
+  ['trials on two ports', [rank(0, LIVES), rank(1, LIVES, 1), rank(1), rank(0, {}, 1)], 'ABAB', 'running'],
+  ['a duplicate of a live rank', [...pair(LIVES), rank(1)], 'AAA', 'first'],
+  ['rank 0 only, then all ranks', [torchrun(0, 1, X), torchrun(1, 2, Y), torchrun(0, 2, Y)], 'ABB', 'config'],
+  ['… by hand', [rank(0, X), ...pair(Y)], 'ABB', 'config'],
+  ['a config on rank 0 only', [rank(0, X), rank(1), rank(1), rank(0, Y)], 'AABB', 'config'],
+  ['an equal config', [X, Y, X], 'ABA', 'follows'],
+  ['… of a later run', [X, Y, Y], 'ABC', 'config'],
+  ['no name after a name', [{ code: { name: 'a' } }, {}], 'AA', 'follows'],
+  ['another project', [{}, { code: { project: 'p' } }], 'AB', 'name'],
+  ['a name in the environment', [{}, { labels: namedOf({ name: 'b' }) }], 'AB', 'name'],
+  ['a retry with added arguments', [FAILS, { ...Y, code: { name: 'b' }, args: ['-r'] }], 'AA', 'restart'],
+  ['a retry after a kill', [{ after: 'is killed' }, Y], 'AA', 'restart'],
+  [
+    'another command after a failure',
+    [
+      { ...FAILS, args: ['1'] },
+      { ...Y, args: ['2'] },
+    ],
+    'AB',
+    'config',
+  ],
+  [
+    'an unknown command after a failure',
+    [
+      { ...FAILS, command: [] },
+      { ...Y, command: [] },
+    ],
+    'AB',
+    'config',
+  ],
+  ['a retry with another key', [{ ...FAILS, code: { key: 1 } }, { code: { key: 2 } }], 'AB', 'name'],
+  ['a retry in another project', [FAILS, { code: { project: 'p' } }], 'AB', 'name'],
+  ['a retry after a failure of the other rank', [rank(0), rank(1, FAILS), ...pair(Y)], 'AAAA', 'restart'],
+  [
+    'a retry of one rank, then the next stage',
+    [rank(0, { args: ['a'] }), rank(1, FAILS), rank(1), ...pair({ ...Y, args: ['b'] })],
+    'AAABB',
+    'config',
+  ],
+  ['a retry of several runs', [...pair({ after: 'dies in its second run' }), ...pair()], 'AABB', 'several'],
+  ['a restart by torchrun', [torchrun(0, 1, LIVES), torchrun(0, 1, Y, 1)], 'AA', 'restart'],
+  ['… with another size', [torchrun(0, 1), torchrun(2, 1, Y, 0, 3)], 'AA', 'restart'],
+  ['… of a later run', [X, torchrun(0, 1, FAILS), torchrun(0, 1, X, 1)], 'ABC', 'several'],
+  ['two programs under one torchrun', [torchrun(0, 1, X, 1), torchrun(0, 1, Y, 1)], 'AB', 'config'],
+  ['an init() that raised', [{ after: 'raises' }, Y], 'AA', 'first'],
+  ['a drop-in', [{}, { kind: 'drop-in' }], 'AB', 'drop-in'],
+  ['… that is retried', [FAILS, { kind: 'drop-in' }], 'AA', 'restart'],
+  ['multiprocessing trials', [{ ...FAILS, spawner: 1 }, { spawner: 1 }], 'AB', 'trial'],
+  ['… of two ranks', [...pair({ spawner: 1 }), ...pair({ spawner: 1 })], 'AABB', 'trial'],
+  [
+    'spawned ranks of a retry',
+    [...pair({ ...FAILS, spawner: 1 }), rank(0, { spawner: 2 })],
+    'AAA',
+    'restart',
+  ],
+  [
+    'spawned ranks of a test',
+    [rank(0, { spawner: 1 }), rank(0, { spawner: 1, kind: 'evaluation' })],
+    'AA',
+    'follows',
+  ],
+  ['a training after a preparation', [{}, { kind: 'training' }], 'AA', 'follows'],
+  [
+    'trainings and their tests',
+    [{ after: 'trains' }, { kind: 'evaluation' }, { kind: 'training' }, { kind: 'evaluation' }],
+    'AABC',
+    'training',
+  ],
+  ["a logger's program that runs again", [{ kind: 'side' }, { kind: 'side' }], 'AB', 'trial'],
+  [
+    "a logger's ranks",
+    [LIVES, ...[X, {}, Y].map((one) => rank(0, { under: 'p', ...one }))],
+    'AAAB',
+    'config',
+  ],
+  ['two scripts with one key', [X, { ...LIVES, code: { key: 1 } }, { code: { key: 1 } }], 'ABB', 'key'],
+  ['evaluations with a role', [X, Y, { role: 'e', ...X }, { role: 'e', ...Y }], 'ABAA', 'follows'],
+  ['a role and a pool in a later stage', [X, LIVES, { role: 'e' }, { kind: 'pool' }], 'ABBB', 'first'],
+  ['two of a role at once', [{ role: 'e', ...LIVES }, { role: 'e' }], 'AB', 'running'],
+  [
+    'ranks of a role on two ports',
+    [rank(0, { role: 'e', ...LIVES }), rank(1, { role: 'e' }, 1)],
+    'AA',
+    'first',
+  ],
+  ['an unwrapped pod', [rank(0, X), rank(0, { ...Y, pinned: true })], 'AA', 'follows'],
+  ['stages on the same nodes', [onNodes(2, X), onNodes(2, Y)], 'AB', 'config'],
+  ['… on more nodes', [onNodes(2, X), onNodes(3, Y)], 'AA', 'nodes'],
+  ['… after a stage on one node', [X, onNodes(2, Y), onNodes(2)], 'AAB', 'config'],
+  [
+    '… that only rank 0 has seen',
+    [0, 1].map((n) => ({ env: byHand(n, 4, n, 2), config: `${n}` })),
+    'AA',
+    'nodes',
+  ],
+  ['… over ssh', [1, 2].map((n) => ({ env: byMpirun(0, 2, n, 1), config: `${n}` })), 'AA', 'nodes'],
+]
+
+function play(steps: Step[]): JobLog {
+  const log = new JobLog()
+  for (const { after, ...call } of steps) {
+    const placed = log.init(call, after !== 'raises')
+    if (after === 'trains') log.events.push({ trained: placed.base })
+    if (after === 'dies in its second run') log.exit({ ...placed, nth: 1 }, 1)
+    else if (after === 'is killed' || after === 'raises') log.exit(placed, null)
+    else if (after !== 'lives') log.exit(placed, after === 'fails' ? 1 : 0)
+  }
+  return log
+}
+
+it.each(CASES)('%s', (_, steps, runs, verdict) => {
+  const placed = [...place(play(steps).events).values()]
+  const bases = [...new Set([HOME, ...placed.map(({ base }) => base)])]
+  expect(placed.map(({ base }) => 'ABCD'[bases.indexOf(base)]).join('')).toBe(runs)
+  expect(placed.findLast((one) => one.verdict !== 'joins')?.verdict).toBe(verdict)
+})
+
+it('tells all ranks of a later program, and none of the first, that the run holds a training', () => {
+  const { events } = play([...pair({ after: 'trains' }), ...pair()])
+  expect([...place(events).values()].map((one) => one.followsTraining)).toEqual([false, false, true, true])
+})
+
+function envOf({ by, world, port }: Line, nodes: number, at: number, n: number, attempt: number): Env {
+  const plain = byHand(n, world, port + 10 * attempt, world / nodes)
+  if (by === 'python' || by === 'hand') return by === 'hand' ? plain : {}
+  if (by === 'mpirun') return byMpirun(n, world, at)
+  return byTorchrun(plain, at, attempt, by === 'standalone' ? `id${at}` : 'none')
+}
+
+/** Ranks call `init()` in any order, and may exit before the next one calls it. */
+function simulate({ lines, nodes, parent }: Script, seed: number): { logs: JobLog[]; runs: string[][] } {
+  const [next, logs] = [random(seed), [new JobLog('a'), new JobLog('b')]]
+  const runs = new Map([[HOME, new Set<string>()]])
+  let waiting: (() => void)[] = []
+  if (parent) logs[0]!.init({})
+  for (const [at, line] of lines.entries()) {
+    for (const attempt of line.restarts ? [0, 1] : [0]) {
+      const exits: (() => void)[] = []
+      const ranks = Array.from({ length: line.rankZeroOnly ? 1 : line.world }, (_, n) => n)
+      for (const n of ranks.sort(() => next() - 0.5)) {
+        const log = logs[nodes === 2 ? n : 0]!
+        const own = (text?: string) => (text !== undefined && line.perRank ? `${text} ${n}` : text)
+        const placed = log.init({
+          env: envOf(line, nodes, at, n, attempt),
+          args: line.args,
+          code: { name: own(line.name), key: line.key },
+          config: own(line.config) ?? '',
+          role: line.role ?? '',
+          kind: line.dropIn ? 'drop-in' : 'script',
+          under: parent ? 'parent' : '',
+        })
+        runs.set(placed.base, (runs.get(placed.base) ?? new Set<string>()).add(`${at}.${attempt}`))
+        const fails = line.fails || (line.restarts && attempt === 0)
+        const exit = () => log.exit(placed, !fails ? 0 : next() < 0.5 ? 1 : null)
+        if (!line.background && next() < 0.3) exit()
+        else exits.push(exit)
+      }
+      if (line.background) waiting = exits
+      else for (const exit of exits) exit()
+    }
+    if (!line.background) for (const exit of waiting.splice(0)) exit()
+  }
+  return { logs, runs: [...runs.values()].map((attempts) => [...attempts]) }
+}
+
+it('gives thousands of random launch scripts their runs', () => {
+  for (let seed = 1; seed <= sized({ quick: 2000, full: 50_000 }); seed++) {
+    const script = generate(seed)
+    const [got, wanted] = [simulate(script, seed).runs, expectedRuns(script)].map((runs) => runs.join(' '))
+    if (got !== wanted) expect(got, `seed ${seed}: ${JSON.stringify(script)}`).toBe(wanted)
+  }
+})
+
+const PYTHON = `
+import json, sys
+from rankzero._base.process import Facts
+from rankzero._rank.claim import start_of
+from rankzero._rank.detect import identify
+from rankzero._rank.placement import place
+logs, envs = json.load(sys.stdin)
+facts = Facts(9, 0, "", 0, ())
+placed = [list(place(events).values()) for events in logs]
+print(json.dumps([placed, [start_of(env, facts, identify(env, facts), True) for env in envs]]))`
+
+it('the Python client gives the same answers', () => {
+  const scripts = Array.from({ length: sized({ quick: 200, full: 5000 }) }, (_, seed) => generate(seed))
+  const logs = [
+    ...CASES.map(([, steps]) => play(steps)),
+    ...scripts.flatMap((script, seed) => simulate(script, seed).logs),
+  ].map(({ events }) => events)
+  const envs: Env[] = [
+    ...CASES.flatMap(([, steps]) => steps.map(({ env = {} }) => env)),
+    { SLURM_JOB_ID: '7', SLURM_STEP_ID: '1', SLURM_PROCID: '1', SLURM_STEP_NUM_TASKS: '4' },
+    { RANK: '0', WORLD_SIZE: '2', MASTER_ADDR: 'localhost', MASTER_PORT: '1', RANKZERO_SECRET_FILE: 's' },
+    { JAX_PROCESS_ID: '1', JAX_NUM_PROCESSES: '2', JAX_COORDINATOR_ADDRESS: 'pod:1' },
+  ]
+  expect(JSON.parse(python(PYTHON, JSON.stringify([logs, envs])))).toEqual([
+    logs.map((events) => [...place(events).values()].map((one) => Object.values(one))),
+    envs.map((env) => startOf(env, FACTS, identify(env, FACTS), true)),
+  ])
+})
