@@ -1,0 +1,105 @@
+"""What precedes, follows and repeats a training. A model's loss is its number `n`, plus its input."""
+
+import os
+import sys
+
+import torch
+
+
+def lightning_parts():
+    import lightning
+
+    class Model(lightning.LightningModule):
+        def __init__(self, n, stop=None):
+            super().__init__()
+            self.save_hyperparameters("n")
+            self.layer, self.stop = torch.nn.Linear(1, 1), stop
+
+        def training_step(self, batch, _):
+            if self.global_step == self.stop:
+                os._exit(1)
+            self.log("train/loss", float(self.hparams.n))
+            return self.layer(batch).sum()
+
+        def validation_step(self, batch, _):
+            self.log("val", float(self.hparams.n))
+
+        def test_step(self, batch, _):
+            self.log("test", float(self.hparams.n))
+
+        def configure_optimizers(self):
+            return torch.optim.SGD(self.parameters(), 0.1)
+
+    def trainer(logger, epochs=1, **more):
+        quiet = {"enable_progress_bar": False, "enable_model_summary": False}
+        return lightning.Trainer(logger=logger, max_epochs=epochs, log_every_n_steps=1, **quiet, **more)
+
+    return Model, trainer, torch.utils.data.DataLoader(torch.ones(1, 1))
+
+
+def lightning_baselines():
+    from rankzero.lightning import RankzeroLogger
+
+    make, trainer, data = lightning_parts()
+    for n in (1, 2, 3):
+        if n < 3:
+            logger = RankzeroLogger()
+            logger.experiment.config.update({"fold": n})
+        model = make(n)
+        trainer(logger).validate(model, data, verbose=False)
+        trainer(logger).fit(model, data)
+        trainer(RankzeroLogger()).test(make(n), data, verbose=False)
+
+
+def lightning_resume(tracker, n):
+    from lightning.pytorch import callbacks, loggers
+
+    make, trainer, data = lightning_parts()
+    saver = callbacks.ModelCheckpoint("saved", "last", every_n_train_steps=3, enable_version_counter=False)
+    logger = getattr(loggers, tracker.title() + "Logger")()
+    resumed = {"ckpt_path": "saved/last.ckpt"} if n == "2" else {}
+    trainer(logger, -1, max_steps=4 if resumed else 9, callbacks=[saver]).fit(
+        make(int(n), 5), data, **resumed
+    )
+
+
+def new_trainer(n, callback, room=99, stop=None, **more):
+    import transformers
+
+    class Model(torch.nn.Module):
+        def __init__(self):
+            super().__init__()
+            self.weight, self.calls = torch.nn.Parameter(torch.zeros(())), 0
+
+        def forward(self, labels):
+            if self.calls == stop:
+                os._exit(1)
+            self.calls += 1
+            if len(labels) > room and self.calls > 1:
+                raise RuntimeError("CUDA out of memory.")
+            return {"loss": 0 * self.weight + n + labels.float().mean()}
+
+    options = {"max_steps": 2, "logging_steps": 1, "report_to": "none", "run_name": "n%d" % n, **more}
+    arguments = transformers.TrainingArguments("out", use_cpu=True, disable_tqdm=True, **options)
+    data = {"train_dataset": [{"labels": 0}] * 16, "eval_dataset": [{"labels": 0}]}
+    return transformers.Trainer(Model(), arguments, callbacks=[callback] if callback else [], **data)
+
+
+def trainer_baselines():
+    from rankzero.transformers import RankzeroCallback
+
+    first, second = RankzeroCallback(), RankzeroCallback()
+    for n, callback in enumerate((first, second, second), 1):
+        trainer = new_trainer(n, callback, 7, auto_find_batch_size=True, eval_strategy="steps", eval_steps=2)
+        trainer.evaluate()
+        trainer.train()
+        trainer.evaluate([{"labels": 10}])
+
+
+def transformers_resume(tracker, n):
+    options = {"report_to": tracker.replace("comet", "comet_ml"), "save_steps": 3, "run_name": "one"}
+    trainer = new_trainer(int(n), None, stop=5, max_steps=4 if n == "2" else 9, **options)
+    trainer.train(resume_from_checkpoint=n == "2")
+
+
+globals()[sys.argv[1]](*sys.argv[2:])

@@ -1,0 +1,54 @@
+/** Evaluations around a training, and resumes through another tracker's integration. */
+import { join } from 'node:path'
+import { describe, expect, it } from 'vitest'
+import { ofNewest, type Scripts } from './kit.ts'
+
+const SCRIPTS = join(import.meta.dirname, 'training_scripts.py')
+
+/** For each run, the values of these metrics. */
+function curves(place: Scripts, metrics: string[]): unknown[] {
+  const curvesOf = (run: string) => {
+    const rows = place.rows(run)
+    return metrics.map((name) => rows.filter(({ metric }) => metric === name).map(({ value }) => value))
+  }
+  return place.runs().map(curvesOf).sort((a, b) => a.join().localeCompare(b.join()))
+}
+
+ofNewest('lightning', (scripts) => {
+  it('a baseline belongs to the next fit, and a test to the last', async () => {
+    const place = scripts()
+    await place.supervised([], [place.python, SCRIPTS, 'lightning_baselines'])
+    expect(curves(place, ['val', 'train/loss', 'test'])).toEqual([1, 2, 3].map((n) => [[n], [n], [n]]))
+    const params = place
+      .runs()
+      .map((run) => place.picture(run)!.params.map(({ key, value }) => `${key}${String(value)}`))
+    expect(params.map((one) => one.sort().join()).sort()).toEqual(['fold1,n1', 'fold2,n2', 'n3'])
+  })
+})
+
+ofNewest('transformers', (scripts) => {
+  it('one train() is one run, with its baseline, its last validation and its test', async () => {
+    const place = scripts()
+    await place.supervised([], [place.python, SCRIPTS, 'trainer_baselines'])
+    expect(curves(place, ['train/loss', 'eval/loss', 'final/eval/loss'])).toEqual(
+      [1, 2, 3].map((n) => [[n, n], [n, n], [n + 10]]),
+    )
+  })
+})
+
+describe.each(['wandb'])('--take %s', (tracker) => {
+  for (const framework of ['lightning', 'transformers']) {
+    ofNewest(framework, (scripts) => {
+      it('rewinds after a resume', async () => {
+        const place = scripts()
+        const flags = ['--key', 'k', '--resume', 'allow', '--take', tracker]
+        for (const job of ['1', '2']) {
+          const command = [place.python, SCRIPTS, `${framework}_resume`, tracker, job]
+          const { code, stderr } = await place.run(['run', ...flags, '--', ...command])
+          expect(code, stderr).toBe(job === '1' ? 1 : 0)
+        }
+        expect(curves(place, ['train/loss'])).toEqual([[[1, 1, 1, 2]]])
+      })
+    })
+  }
+})
