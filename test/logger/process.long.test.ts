@@ -12,6 +12,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { Capture } from '../../lib/logger/capture.ts'
 import { bootId, procStart } from '../../lib/journal/index.ts'
 import { Kind } from '../../lib/record/index.ts'
+import { withoutLocations } from '../scenario/harness.ts'
 
 const file = (name: string) => fileURLToPath(new URL(name, import.meta.url))
 
@@ -48,7 +49,7 @@ function start(args: string[], env: Env) {
     stdio: ['ignore', 'pipe', 'pipe'],
   })
   const exit = once(child, 'exit') as Promise<[number, string]>
-  return { child, out: text(child.stdout), err: text(child.stderr), exit }
+  return { child, out: text(child.stdout), err: text(child.stderr).then(withoutLocations), exit }
 }
 
 async function train(args: string[], env: Env = {}) {

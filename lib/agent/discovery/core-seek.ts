@@ -49,13 +49,17 @@ export function targetsOf(facts: SeekFacts): Target[] {
   for (const endpoint of [shared, meeting]) {
     if (!endpoint?.wide || endpoint.hostname === node) continue
     const { addresses, port, secretFile: theirs } = endpoint.wide
-    for (const host of addresses) add(host, port, secretFile ?? theirs, lifeOf(endpoint))
+    // Ranks inherit the secret of the job's first run, but each later run has one of its own.
+    const isGenerated = secretFile === null || runsDirOf(secretFile) === (runsDirOf(theirs) ?? '')
+    for (const host of addresses) add(host, port, isGenerated ? theirs : secretFile, lifeOf(endpoint))
   }
   if (secretFile === null) return found
   if (head !== null && head.port !== null) for (const host of head.addresses) add(host, head.port, secretFile)
   for (const { hosts, port } of places) for (const host of hosts) add(host, port, secretFile)
   return found
 }
+
+const runsDirOf = (secretFile: string): string | undefined => /^(.+)\/[^/]+\/secret$/.exec(secretFile)?.[1]
 
 const lifeOf = ({ pid, procStart, term }: Endpoint): string => `pid ${pid} started ${procStart} term ${term}`
 
