@@ -15,7 +15,7 @@ import { syncCall } from './core-cure.ts'
 import { howItFailed, isFailure, type Exit, type Failed } from './core-outcome.ts'
 import { count, plural, progress, say } from '../base/terminal.ts'
 import { statusPath } from '../ledger/run-paths.ts'
-import { unusedPath } from '../lock/resume.ts'
+import { unusedPath, type Unused } from '../lock/resume.ts'
 import { artifactReport } from '../record/artifact-report.ts'
 import { backendReport } from '../record/omissions.ts'
 import { conflictWarning } from '../record/role-names.ts'
@@ -77,10 +77,12 @@ export const isUnused = async (status: RunStatus | null): Promise<boolean> =>
   && await jsonAside(unusedPath(status.dir)) !== null
 
 export async function removeUnused({ run, dir }: RunStatus, cli: readonly string[]): Promise<void> {
+  const { resumed } = await jsonAside<Unused>(unusedPath(dir)) ?? {}
+  const why = resumed === undefined ? 'the command logs nothing' : 'the script resumed another run'
   const answer = await ask([...cli, 'attach', `--discard=${dir}`], DISK_ANSWER_MS)
   const { kept = 'it could not be checked' } = parseJson<{ kept?: string | null }>(answer?.stdout ?? '') ?? {}
-  say(kept === null ? `removed the empty run ${run}, because the script resumed another run`
-    : `the script resumed another run; ${dir} was not removed, because ${kept}`)
+  say(kept === null ? `removed the empty run ${run}, because ${why}`
+    : `${why}; ${dir} was not removed, because ${kept}`)
 }
 
 /** Whether the agent of this node could be told that COMMAND has ended. */

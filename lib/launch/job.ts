@@ -8,6 +8,7 @@ import { jobRunsPath } from '../journal/job-runs.ts'
 import { bootId, procStart } from '../journal/index.ts'
 import { END_POLL_MS } from '../delivery/limits.ts'
 import { RUN_NAME_POLL_MS, SRUN_SURE_MS, STOPPED_WAIT_MS, BATCH_ANSWER_MS } from './limits.ts'
+import { unusedPath } from '../lock/resume.ts'
 import { OWN_RUN } from '../logger/pod.ts'
 import { isPodSource } from '../rank/index.ts'
 import type { RunStatus } from '../record/run-status.ts'
@@ -99,6 +100,9 @@ export interface JobPlace {
 /** `<pid>:<start time>:<boot id>`: RANKZERO_SUPERVISOR, and the launch of all below it. */
 const supervisorMark = (): string => `${process.pid}:${procStart(process.pid)}:${bootId()}`
 
+/** As in _logger/agent.py. */
+const NO_API_KEY = 'withheld-by-rankzero'
+
 /** Batch systems whose launchers carry the environment to all nodes of the job. */
 const IN_ALLOCATION = ['SLURM_JOB_ID', 'PBS_JOBID', 'LSB_JOBID']
 
@@ -177,6 +181,8 @@ export class Job {
       python: pythonPath ? pythonDir() : null,
       taker: take.length > 0 || (pythonPath && this.options.diagnosis) ? takerDir() : null,
     })
+    // Comet scripts read this variable, although only the aggregator needs its value.
+    if (take.includes('comet') && env['COMET_API_KEY']) child['COMET_API_KEY'] ??= NO_API_KEY
     this.runs.started({ type: 'started', command: commandLine(wordsWithoutSecrets(command)), nproc })
     if (nproc !== null && mode !== 'raw') {
       const files = await consoleDir(await this.runDir(), this.options.role ?? undefined)
@@ -239,6 +245,7 @@ export class Job {
     if (take.length === 0 || this.run.guest) return
     const reason = this.loadFailures.whyNothingTaken(this.runs.hasLogger || code !== 0)
     if (reason === null || await this.mayLogElsewhere()) return
+    if (!this.runs.hasLogger && await jsonAside(unusedPath(this.run.dir ?? '')) !== null) return
     for (const name of take) {
       const check = `--take ${name.replace(/\+$/, '')}`
       say(`${check} recorded nothing: ${reason}`)

@@ -18,7 +18,8 @@ export const unusedPath = (runDir: string): string => join(runDir, 'unused.json'
 
 /** The content of that file: the directory of the resumed run, and the script's role in it. */
 export interface Unused {
-  resumed: string
+  /** Absent if the command trains nothing, like `wandb sweep`. */
+  resumed?: string
   role: string
 }
 

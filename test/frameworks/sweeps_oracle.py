@@ -5,7 +5,7 @@ import random
 
 import rankzero.wandb as wandb
 import sweeps
-from rankzero._compat.wandb import search_space
+from rankzero._compat import search_space
 from scipy.stats import ks_2samp
 from sweeps.params import HyperParameter
 from wandb.sdk.lib.config_util import dict_from_config_file

@@ -63,7 +63,7 @@ async function whyNeeded(dir: string): Promise<string | null> {
 /** With `--nproc`, the workers' output was saved here, but belongs to the resumed run. */
 async function moveConsole(dir: string, { resumed, role }: Unused): Promise<void> {
   const root = consolePath(dir)
-  if (!existsSync(root)) return
+  if (resumed === undefined || !existsSync(root)) return
   const target = consolePath(resumed, role)
   mkdirSync(target, { recursive: true })
   for (const name of readdirSync(root, { recursive: true, encoding: 'utf8' })) {

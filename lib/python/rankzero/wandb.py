@@ -266,9 +266,12 @@ def init(
     return started
 
 
-def agent(sweep_id: str, function: Any = None, *_: Any, count: Optional[int] = None, **__: Any) -> None:
+def agent(
+    sweep_id: str, function: Any = None, entity: Any = None, project: Optional[str] = None,
+    count: Optional[int] = None, *_: Any, **__: Any,
+) -> None:
     """Each trial is a run of its own."""
-    run_agent(sweep_id, function, count, teardown)
+    run_agent(sweep_id, function, count, teardown, project)
 
 
 def log(data: Mapping[str, Any], step: Optional[int] = None, commit: Optional[bool] = None, **_: Any) -> None:

@@ -53,7 +53,7 @@ class Session:
     def __init__(self, run: OurRun, target: Target, described: Dict[str, Any], is_shared: bool) -> None:
         self.run = run
         self.described = described
-        self.sweep_id = sweeps.trial and sweeps.trial[0]
+        self.sweep_id = sweeps.trial[0] if sweeps.trial else None
         self.before_finish: List[Callable[[], None]] = []
         self.starting_step = run._first_step
         if target.rewind_to is not None:
@@ -93,6 +93,7 @@ class Session:
         described = _described(options)
         if sweeps.trial is not None:
             described["group"] = described["group"] or sweeps.trial[0]
+            described["project"] = sweeps.trial[2] or described["project"]
             config = {**Config(config, lambda _: None), **sweeps.trial[1]}
         target = Target(run_id, {}, None, None)
         if is_disabled(options.get("mode"), settings, os.environ):
@@ -108,7 +109,7 @@ class Session:
             capture = False if setting_of("console", {}, settings, os.environ) == "off" else None
             root = str(options.get("dir") or os.environ.get("WANDB_DIR"))
             own = {"config": config, "capture": capture, "dir": root if is_bucket_url(root) else None}
-            with opening_for("script" if target.id else "drop-in"):
+            with opening_for("side" if sweeps.trial else "script" if target.id else "drop-in"):
                 run = _start({**described, **own, **target.options}, is_mirror)
         session = cls(run, target, described, setting_of("mode", options, settings, os.environ) == "shared")
         if run.resumed:

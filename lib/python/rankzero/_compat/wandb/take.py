@@ -8,8 +8,10 @@ from types import ModuleType
 from typing import Any, Optional
 
 from ..._base.interrupts import is_foreign
+from ..._diagnosis.imports import when_imported
 from ..rewinds import Tracker
 from ..shims import environment, say_once
+from . import sweep_commands
 from .session import active
 
 TRACKER = Tracker("wandb", lambda: active[-1].run if active else None, False, lambda: active[-1].rewound())
@@ -35,6 +37,7 @@ def load(name: str, is_beside: bool) -> ModuleType:
             raise
         problem = "the installed wandb cannot be imported (%s: %s)" % (type(error).__name__, error)
     if problem is None:
+        when_imported("wandb.cli.cli", sweep_commands.install)
         return wandb
     say_once("wandb", "--take wandb", "%s, so rankzero.wandb takes its place" % problem)
     for loaded in [each for each in sys.modules if each.partition(".")[0] == name]:

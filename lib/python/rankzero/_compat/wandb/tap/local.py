@@ -200,7 +200,7 @@ def _attach(original: Callable[..., Any], /, *args: Any, run: Any = None, **kwar
 def _agent(
     sweep_id: str, function: Any = None, entity: Any = None, project: Any = None, count: Any = None, **_: Any
 ) -> None:
-    sweeps.run_agent(sweep_id, function, count, find(":finish"))
+    sweeps.run_agent(sweep_id, function, count, find(":finish"), project)
 
 
 def _restore(name: str, run_path: Any = None, replace: bool = False, root: Any = None) -> Any:

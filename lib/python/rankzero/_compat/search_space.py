@@ -7,8 +7,6 @@ from itertools import product
 from random import Random
 from typing import Any, Callable, Dict, Iterator, List, Mapping, NamedTuple, Sequence, Tuple
 
-from .names import Error
-
 Trial = Dict[str, Any]
 Fields = Mapping[str, Any]
 
@@ -42,6 +40,10 @@ EXPONENT = r"[-+]?(\d+[eE][-+]?|(\d+\.\d*|\.\d+)[eE])\d+"
 AXIS_MAX = 1_000_000
 
 
+class SearchError(Exception):
+    """The configuration of a search is invalid."""
+
+
 class Parameter(NamedTuple):
     path: Tuple[str, ...]
     distribution: str
@@ -57,7 +59,7 @@ def with_numbers(value: Any) -> Any:
 
 
 def parse(given: Any, is_grid: bool, path: Tuple[str, ...] = ()) -> List[Parameter]:
-    """The leaves, in the order of W&B's grid. Raises Error for what W&B would refuse."""
+    """The leaves, in the order of W&B's grid. Raises SearchError for what W&B would refuse."""
     if not isinstance(given, Mapping) or not given:
         raise _invalid(path, "`parameters` must be a dict with at least one entry")
     found: List[Parameter] = []
@@ -72,9 +74,9 @@ def parse(given: Any, is_grid: bool, path: Tuple[str, ...] = ()) -> List[Paramet
     return found
 
 
-def _invalid(path: Sequence[str], why: str) -> Error:
+def _invalid(path: Sequence[str], why: str) -> SearchError:
     what = "parameter '%s'" % ".".join(path) if path else "sweep"
-    return Error("Invalid %s: %s. No trial was started; correct the sweep configuration." % (what, why))
+    return SearchError("Invalid %s: %s. No trial was started; correct the sweep configuration." % (what, why))
 
 
 def _implied(one: Fields) -> str:

@@ -1,0 +1,161 @@
+"""Grid and random search without a server, for wandb's sweeps and Comet's optimizer.
+
+A search is a folder in `<dir>/.sweeps/`, with its configuration and one link per trial that an agent has
+taken. The values of a trial follow from its number. The ranks of a job are one agent, so they take the same
+trials.
+"""
+
+import json
+import os
+import re
+from contextlib import suppress
+from itertools import count as counter
+from itertools import islice
+from random import Random
+from typing import Any, Dict, Iterator, List, Mapping, NamedTuple, Optional
+
+from .._base.digest import digest_of
+from .._base.process import read_facts
+from .._base.settings import is_switched_off, read_settings
+from .._rank.detect import identify
+from .._rank.rendezvous import meeting_id
+from .._rank.supervisor_env import with_supervisor_above
+from . import search_space
+from .search_space import Parameter, SearchError, Trial
+from .shims import say_once
+
+COUNT = 20
+"""Trials of a search that would never end by itself: the trackers go on until somebody stops it."""
+REPEATED_DRAWS_MAX = 10_000
+"""After so many known combinations in a row, no other is left."""
+SEED_VARIABLE = "RANKZERO_SWEEP_SEED"
+"""Lightning's first rank starts the others, which run the script again and must draw the same values."""
+
+_searches: Dict[str, Mapping[str, Any]] = {}
+_taken: Dict[str, str] = {}
+"""The trials that this process knows to be taken, and by whom."""
+_seeds: Dict[int, str] = {}
+"""By process ID, so that a forked child is another agent."""
+_created = counter()
+_agents = counter()
+
+
+class Search(NamedTuple):
+    key: str
+    config: Mapping[str, Any]
+    """As that of a wandb sweep. With `distinct`, no combination is drawn twice; each runs `repeats` times."""
+    seed: str
+
+    @property
+    def limit(self) -> Optional[int]:
+        """The number of trials of an agent that is given none."""
+        return None if self.config.get("method") == "grid" or "run_cap" in self.config else COUNT
+
+    def untaken(self) -> Iterator[Trial]:
+        """The trials of one agent. Each is taken when it is read."""
+        config, parameters = self.config, _parameters_of(self.config)
+        draws = (search_space.draw(parameters, Random("%s %d" % (self.seed, nth))) for nth in counter())
+        trials = search_space.grid(parameters) if config.get("method") == "grid" else draws
+        capped = islice(_distinct(trials) if config.get("distinct") else trials, config.get("run_cap"))
+        return _untaken(self.key, (dict(one) for one in capped for _ in range(config.get("repeats", 1))))
+
+
+def create(config: Mapping[str, Any], seed: Any = None) -> str:
+    """Its ID, the same on all ranks. Raises SearchError if the configuration is invalid."""
+    _parameters_of(config)
+    job = _job()
+    if job is None:
+        os.environ[SEED_VARIABLE] = _own_seed()
+    what = json.dumps(config, sort_keys=True), str(next(_created))
+    key = digest_of(job or _own_seed(), *what)[:8]
+    drawn = digest_of(os.environ.get(SEED_VARIABLE) or job or "", *what)
+    stored = _searches[key] = {"config": config, "seed": drawn if seed is None else str(seed)}
+    if not is_switched_off():
+        _store(key, stored)
+    return key
+
+
+def find(key: str) -> Optional[Search]:
+    stored = _searches.get(key) or _load(key)
+    return None if stored is None else Search(key, stored["config"], stored["seed"])
+
+
+def _parameters_of(config: Mapping[str, Any]) -> List[Parameter]:
+    method = config.get("method", "random")
+    if method not in ("grid", "random", "bayes"):
+        raise SearchError(
+            "The sweep method '%s' is not supported, so no trial can start. Use grid or random." % method
+        )
+    for name in ("run_cap", "repeats"):
+        number = config.get(name, 1)
+        if type(number) is not int or number < 1:
+            raise SearchError(
+                "The sweep's %s is %r, so no trial can start. Use a positive integer." % (name, number)
+            )
+    return search_space.parse(config.get("parameters"), method == "grid")
+
+
+def _distinct(trials: Iterator[Trial]) -> Iterator[Trial]:
+    seen, last_new = set(), 0
+    for nth, trial in enumerate(trials):
+        text = json.dumps(trial)
+        if text not in seen:
+            seen.add(text)
+            last_new = nth
+            yield trial
+        elif nth - last_new > REPEATED_DRAWS_MAX:
+            return
+
+
+def _own_seed() -> str:
+    return _seeds.setdefault(os.getpid(), os.urandom(16).hex())
+
+
+def _job() -> Optional[str]:
+    """What the ranks of this job have in common, or None in a process that is not one of several."""
+    facts = read_facts()
+    env = with_supervisor_above(os.environ, facts)
+    identity = identify(env, facts)
+    return None if identity.world_size == 1 else meeting_id(env, facts, identity).meeting
+
+
+def _folder(key: str) -> str:
+    env = with_supervisor_above(os.environ, read_facts())
+    return os.path.join(read_settings({}, env, lambda line: None).dir, ".sweeps", key)
+
+
+def _store(key: str, stored: Mapping[str, Any]) -> None:
+    folder = _folder(key)
+    draft = os.path.join(folder, "." + os.urandom(8).hex())
+    with suppress(OSError):  # The first agent says so.
+        os.makedirs(folder, exist_ok=True)
+        with open(draft, "w", encoding="utf-8") as file:
+            json.dump(stored, file)
+        os.replace(draft, os.path.join(folder, "sweep.json"))
+
+
+def _load(key: str) -> Optional[Mapping[str, Any]]:
+    if re.fullmatch(r"[0-9a-f]{8}", key):
+        with suppress(OSError, ValueError), open(os.path.join(_folder(key), "sweep.json"), "rb") as file:
+            return dict(json.load(file))
+    return None
+
+
+def _untaken(key: str, trials: Iterator[Trial]) -> Iterator[Trial]:
+    agent, folder = digest_of(_job() or _own_seed(), str(next(_agents))), _folder(key)
+    for nth, values in enumerate(trials):
+        path = os.path.join(folder, "trial-%d" % nth)
+        if _taken.setdefault(path, agent) == agent and (is_switched_off() or _take(path, agent)):
+            yield values
+
+
+def _take(path: str, agent: str) -> bool:
+    """A link gets its name and its content in one step, also on a network file system."""
+    try:
+        os.symlink(agent, path)
+    except FileExistsError:
+        return os.readlink(path) == agent
+    except OSError as error:
+        why = "progress cannot be stored (%s), so agents in other processes may repeat trials"
+        say_once("rankzero", "search", why % error.strerror)
+    return True
