@@ -94,11 +94,13 @@ export class Experiment {
     if (isOpen(told)) return told
     const { handle, picture } = this
     if (handle === null) return { is: 'later', message: 'the Comet backend is not open' }
-    if (status !== 'finished') {
-      const [failure] = picture?.failed ?? []
+    // Comet keeps the crash that an earlier job of the run has reported.
+    const isResumed = picture?.continuations?.some(({ follows }) => (follows?.jobs ?? 0) > 0) === true
+    if (status !== 'finished' || (isResumed && picture?.failed[0] !== undefined)) {
+      const [failure] = status === 'finished' ? [] : picture?.failed ?? []
       const why = failure === undefined ? status : `${status}: ${failureText(failure)}`
-      const { outcome } = await this.last.take(`report ${why}`, () =>
-        this.send(report(handle.key, why, status === 'failed'), 'report', signal))
+      const request = report(handle.key, status === 'finished' ? '' : why, status === 'failed')
+      const { outcome } = await this.last.take(`report ${why}`, () => this.send(request, 'report', signal))
       if (isOpen(outcome)) return outcome
     }
     if (this.isThrottled) {
