@@ -83,9 +83,12 @@ Examples:
   })
 
 /** As in lib/python/take. */
-const TAKEN = ['wandb', 'tensorboard']
+const TAKEN = ['wandb', 'tensorboard', 'comet']
 
 function checkTaken(names: readonly string[]): void {
+  if (names.includes('comet+')) {
+    throw new RankzeroError('USAGE', '--take comet+ is not supported', 'use --take comet --backend comet')
+  }
   const odd = names.find((name) => !TAKEN.includes(name.replace(/\+$/, '')))
   if (odd === undefined) return
   throw new RankzeroError('USAGE', `--take is '${odd}', which cannot be intercepted`,
@@ -123,6 +126,10 @@ export function superviseOptions(
     if (value !== null && origin.from === 'flag') sessionArgs.push(`${flag}=${value}`)
   }
   sessionArgs.push('--on-collision', get('onCollision'))
+  // The script finds the run of an experiment key, which may be the digest of a run key.
+  const isCometKey = findSetting('key', sources).origin.place === 'COMET_EXPERIMENT_KEY'
+  const isKeyless = isCometKey && resume === null && get('take').includes('comet')
+  if (isKeyless) sessionArgs.push('--keyless')
   // Its directory may have another name by now.
   if (resumed !== null) sessionArgs.push('--run-dir', resumed.dir)
   if (flags.exitTimeoutMs !== undefined && get('backend').some((name) => name !== 'local')) {
@@ -140,7 +147,7 @@ export function superviseOptions(
     secrets: keyVariables(sources),
     attach, role: get('role'),
     resume: resumed?.run ?? null, sessionArgs, sessionEnv: sessionEnvOf(sources),
-    dir: resumed === null ? get('dir') : parentOf(resumed), key: get('key'),
+    dir: resumed === null ? get('dir') : parentOf(resumed), key: isKeyless ? null : get('key'),
     lockDirs: lockDirsOf(findSetting('lockDir', sources)),
     onFailure: get('onFailure'), forwardSignals: forward === null ? 'auto' : forward ? 'always' : 'never',
     exitTimeoutMs: get('exitTimeoutMs'), overflowCap: get('overflowCap'), passKeys: get('passKeys'),

@@ -116,8 +116,8 @@ const OF_COMMAND = {
   }),
   take: names({
     flag: '--take <T,...>', env: ['RANKZERO_TAKE'], initial: [], handOn: ['flag', 'file'],
-    help: 'intercept wandb or tensorboard calls and log them to this run, without code changes; '
-      + 'append + to a name to keep logging to that tracker too',
+    help: 'intercept wandb, comet or tensorboard calls and log them to this run, without code changes; '
+      + 'wandb+ and tensorboard+ keep logging to that tracker too',
   }),
 }
 

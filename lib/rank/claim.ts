@@ -37,7 +37,7 @@ export interface RunClaim extends Start {
   world: number
   /**
    * Who calls `init()`. `drop-in`: one that was given no ID. `training` and `evaluation`: a framework
-   * integration. `side`: a process that has left the job's runs, so `home` ends when it exits.
+   * integration. `side`: a trial of a search, or a process that has left the job's runs.
    */
   kind: 'script' | 'drop-in' | 'training' | 'evaluation' | 'side' | 'pool'
   /** Nothing gave it a rank. */

@@ -5,6 +5,7 @@ import type { CheckOff } from './diagnosis.ts'
 const LOST = new Map([
   ['probe', 'only exit statuses and logged values are diagnosed'],
   ['--take wandb', 'calls to wandb are not recorded'],
+  ['--take comet', 'calls to comet_ml are not recorded'],
   ['--take tensorboard', 'calls to SummaryWriter are not recorded'],
   ['torch', 'steps are not observed, so only crashes and logged values are diagnosed'],
   ['timing', 'steps are not timed, so stragglers behind collectives are not found'],

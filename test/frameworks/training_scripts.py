@@ -58,9 +58,8 @@ def lightning_resume(tracker, n):
     saver = callbacks.ModelCheckpoint("saved", "last", every_n_train_steps=3, enable_version_counter=False)
     logger = getattr(loggers, tracker.title() + "Logger")()
     resumed = {"ckpt_path": "saved/last.ckpt"} if n == "2" else {}
-    trainer(logger, -1, max_steps=4 if resumed else 9, callbacks=[saver]).fit(
-        make(int(n), 5), data, **resumed
-    )
+    options = {"max_steps": 4 if resumed else 9, "devices": int(os.environ.get("WORLD_SIZE", "1"))}
+    trainer(logger, -1, callbacks=[saver], **options).fit(make(int(n), 5), data, **resumed)
 
 
 def new_trainer(n, callback, room=99, stop=None, **more):
@@ -100,6 +99,24 @@ def transformers_resume(tracker, n):
     options = {"report_to": tracker.replace("comet", "comet_ml"), "save_steps": 3, "run_name": "one"}
     trainer = new_trainer(int(n), None, stop=5, max_steps=4 if n == "2" else 9, **options)
     trainer.train(resume_from_checkpoint=n == "2")
+
+
+def accelerate_resume(tracker, n):
+    from accelerate import Accelerator
+
+    accelerator = Accelerator(log_with=tracker.replace("comet", "comet_ml"), cpu=True)
+    accelerator.init_trackers("project")
+    if n == "2":
+        accelerator.load_state("saved")
+    for step in [3] if n == "2" else range(5):
+        accelerator.backward(torch.ones((), requires_grad=True))
+        accelerator.log({"train/loss": int(n)}, step=step)
+        if step == 2:
+            accelerator.save_state("saved")
+    accelerator.wait_for_everyone()
+    if n == "1":
+        os._exit(1)
+    accelerator.end_training()
 
 
 globals()[sys.argv[1]](*sys.argv[2:])

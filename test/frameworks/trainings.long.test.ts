@@ -11,7 +11,10 @@ function curves(place: Scripts, metrics: string[]): unknown[] {
     const rows = place.rows(run)
     return metrics.map((name) => rows.filter(({ metric }) => metric === name).map(({ value }) => value))
   }
-  return place.runs().map(curvesOf).sort((a, b) => a.join().localeCompare(b.join()))
+  return place
+    .runs()
+    .map(curvesOf)
+    .sort((a, b) => a.join().localeCompare(b.join()))
 }
 
 ofNewest('lightning', (scripts) => {
@@ -36,14 +39,15 @@ ofNewest('transformers', (scripts) => {
   })
 })
 
-describe.each(['wandb'])('--take %s', (tracker) => {
-  for (const framework of ['lightning', 'transformers']) {
+describe.each(['wandb', 'comet'])('--take %s', (tracker) => {
+  for (const framework of ['lightning', 'transformers', 'accelerate']) {
     ofNewest(framework, (scripts) => {
       it('rewinds after a resume', async () => {
         const place = scripts()
         const flags = ['--key', 'k', '--resume', 'allow', '--take', tracker]
         for (const job of ['1', '2']) {
-          const command = [place.python, SCRIPTS, `${framework}_resume`, tracker, job]
+          const script = [SCRIPTS, `${framework}_resume`, tracker, job]
+          const command = tracker === 'comet' ? place.torchrun(2, ...script) : [place.python, ...script]
           const { code, stderr } = await place.run(['run', ...flags, '--', ...command])
           expect(code, stderr).toBe(job === '1' ? 1 : 0)
         }

@@ -20,7 +20,7 @@ import { DEFAULT_ROLE } from '../../record/index.ts'
 import { closedPath, mustHaveAccess } from './access.ts'
 import type { InBucket } from './bucket.ts'
 import { findByKey, findRequeued, projectOf, reserve } from './find.ts'
-import { admit, isTakenByOther } from './launch.ts'
+import { admit, isOfOwnLaunch, isTakenByOther } from './launch.ts'
 import { hasData, look } from './look.ts'
 import { findStage, isFinished, laterStages } from './stages.ts'
 import type { Caller, StageCall } from './types.ts'
@@ -48,6 +48,7 @@ async function attachTo(caller: Caller, opened: Opened | null, bucket: InBucket 
     return { ...none, ...(provisional && { provisional }) }
   }
   const isOwn = found.run === opened?.run
+  if (!isOwn && isOfOwnLaunch(found, caller)) return { ...none, ...found, served: true }
   if (!isOwn && resume !== 'never') {
     mustHaveAccess(found)
     mustBeComplete(found.dir)

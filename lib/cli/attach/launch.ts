@@ -7,6 +7,7 @@ import { mkdirSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { dirname, join } from 'node:path'
+import { readEndpoint } from '../../backend/local.ts'
 import { monotonicMs, sleep, wallMs } from '../../base/clock.ts'
 import { errnoOf, RankzeroError } from '../../base/errors.ts'
 import { writersMode } from '../../base/files.ts'
@@ -69,6 +70,19 @@ export function matchingLaunch(found: FoundRun, caller: Caller): { isNew: boolea
   return { isNew: processCount(look(found).status, caller) <= launch.members }
 }
 
+/** Another rank has begun the run without resuming, and has sent the caller its key. */
+export function isOfOwnLaunch(found: FoundRun, caller: Caller): boolean {
+  if (caller.isSupervisor || caller.worldSize === 1 || caller.resume === 'never') return false
+  if (readEndpoint(found.dir)?.meeting !== caller.meeting || matchingLaunch(found, caller)) return false
+  const { isServed, status } = look(found)
+  return isServed && isAwaitedRank(status, caller)
+}
+
+function isAwaitedRank(status: RunStatus | null, { role, worldSize, seat, isPool }: Caller): boolean {
+  const ranks = ofRole(status?.members ?? [], role).map(({ rank }) => `${rank}`)
+  return !isPool && status?.ranks === worldSize && ranks.length > 0 && !ranks.includes(seat)
+}
+
 /** A job of the caller's role is running in this run, and was started by another command. */
 export function isTakenByOther(found: FoundRun, caller: Caller): boolean {
   const before = readJson<Launch>(launchPath(found, caller))
@@ -127,7 +141,9 @@ export function admit(
       at: wallMs(),
       members: processCount(status, caller),
       resumed,
-      lastStep: lastStepOf(status, caller.role),
+      // Its steps are those of the ranks that have begun before it.
+      lastStep:
+        !resumed && before === null && isAwaitedRank(status, caller) ? null : lastStepOf(status, caller.role),
       continuation: continuationOf(status, caller, before),
     }
     mkdirSync(join(dir, launch.id))

@@ -15,7 +15,8 @@ import { withRunColumn } from '../../reader/core-run-column.ts'
 import { packedRunFrames, runFrames } from './run-frames.ts'
 import { queryOf, withQueryOptions, type QueryFlags } from '../options/run-query.ts'
 import { fetchMediaOf } from '../../ledger/fetcher.ts'
-import { findRun, parentOf, type FoundRun } from '../../reader/find-run.ts'
+import { findRun, listRuns, parentOf, type FoundRun } from '../../reader/find-run.ts'
+import { withLabels, type Labels } from '../../reader/labels.ts'
 import { commandSources } from '../options/sources.ts'
 import { isCut, Viewer } from '../../reader/status-watcher.ts'
 import { lookWithAssets } from '../../reader/missing-assets.ts'
@@ -38,7 +39,7 @@ interface Flags extends Shared, QueryFlags {
 const ROWS_AT_ONCE = 8192
 const KINDS = [
   'rows', 'points', 'texts', ...COUNTS, 'runs', 'packed-runs', 'run-rows', 'status', 'use', 'version',
-  'assets',
+  'assets', 'labels',
 ]
 
 /** What `rankzero.read` of Python starts: hidden, since its output is for programs (frames.ts). */
@@ -64,6 +65,7 @@ export const columnsCommand = (): Command => withQueryOptions(command('columns')
     const rank = rankOf(what, flags.rank)
     if (what === 'runs') return write(await runFrames(dirOf(flags), queryOf(flags), metric))
     if (what === 'packed-runs') return write(await packedRunFrames(dirOf(flags), queryOf(flags)))
+    if (what === 'labels') return write(jsonFrame(labelsIn(dirOf(flags))))
     if (what === 'run-rows') return writeRowsOfRuns(flags)
     if (what === 'use' || what === 'version') {
       const { describeVersion, useVersion } = await import('../../artifact/use.ts')
@@ -97,6 +99,9 @@ export const columnsCommand = (): Command => withQueryOptions(command('columns')
   .hook('postAction', () => write(endFrame()))
 
 const more = (glob: string, globs: string[] = []): string[] => [...globs, glob]
+
+const labelsIn = (dir: string): (FoundRun & Labels)[] =>
+  withLabels(listRuns(dir), dir).map(([found, labels]) => ({ ...found, ...labels }))
 
 /** Null: all. */
 function rankOf(what: string, text: string | undefined): number | null {

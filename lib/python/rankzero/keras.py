@@ -11,7 +11,7 @@ from weakref import WeakKeyDictionary, ref
 
 import keras
 
-from ._logger import start, trainings
+from ._logger import trainings
 from .types import Run
 
 __all__ = ["RankzeroCallback"]
@@ -56,7 +56,7 @@ class RankzeroCallback(keras.callbacks.Callback):  # type: ignore[misc]
         """Keras calls back from other threads, which may have another active run."""
 
     def on_train_begin(self, logs: Optional[Mapping[str, Any]] = None) -> None:
-        run = start.current()
+        run = trainings.current(self._init)
         earlier = None if run is None else _progress.get(run)
         continues = earlier is not None and earlier.model() is self.model
         run = self._run = trainings.begin(self._init, continues)

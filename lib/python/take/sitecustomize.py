@@ -18,12 +18,14 @@ COPY = "_rankzero_startup"
 ALIAS = "_rankzero_probe"
 MODULES = {
     "wandb": ("wandb",),
+    "comet": ("comet_ml",),
     "tensorboard": ("tensorboardX", "torch.utils.tensorboard", "torch.utils.tensorboard.writer"),
 }
-INTEGRATED = ("wandb",)
+INTEGRATED = ("wandb", "comet")
 """Trackers whose integrations in these modules are made to rewind after a resume."""
 INTEGRATIONS = (
     "transformers.integrations.integration_utils",
+    "accelerate.accelerator",
     "lightning.pytorch.loggers.{}",
     "pytorch_lightning.loggers.{}",
 )
@@ -91,14 +93,15 @@ class Taker:
 
     def find_distributions(self, context=None):
         """For `importlib.metadata`. Only a lookup by name is answered, so pip lists no wandb."""
-        if self._tracker != "wandb" or self._is_beside or getattr(context, "name", None) != "wandb":
+        name = str(getattr(context, "name", None)).replace("-", "_")
+        if self._tracker not in INTEGRATED or self._is_beside or name not in MODULES[self._tracker]:
             return iter(())
         try:
-            from rankzero._compat.wandb.distribution import find
+            from rankzero._compat.distribution import find
         except Exception as error:
-            report("--take wandb", error)
+            report("--take " + self._tracker, error)
             return iter(())
-        return iter(find(context))
+        return iter(find(self._tracker, context))
 
     def create_module(self, spec):
         return None

@@ -1,8 +1,11 @@
-"""Makes a tracker's integrations in Transformers and Lightning rewind after a resume, under `--take`."""
+"""Makes a tracker's integrations in training frameworks rewind after a resume, under `--take`."""
 
+import json
+import os
+from contextlib import suppress
 from functools import partial, wraps
 from importlib import import_module
-from typing import Any, Callable, NamedTuple, Optional
+from typing import Any, Callable, List, NamedTuple, Optional
 from weakref import WeakKeyDictionary, ref
 
 from .._base.interrupts import is_foreign
@@ -10,6 +13,8 @@ from .._logger.checkpoints import LightningCheckpoints, TrainerCheckpoints
 from .._logger.resuming import begin_training
 from ..types import Run
 from .shims import say_once
+
+STATE_FILE = "rankzero_state.json"
 
 
 class Tracker(NamedTuple):
@@ -25,7 +30,36 @@ class Tracker(NamedTuple):
 
 def hook(tracker: Tracker, module: Any) -> None:
     """take/sitecustomize.py calls it with each module of a framework that integrates the tracker."""
-    (_hook_trainer if module.__name__.startswith("transformers.") else _hook_lightning)(tracker, module)
+    hooks = {"transformers": _hook_trainer, "accelerate": _hook_accelerate}
+    hooks.get(module.__name__.partition(".")[0], _hook_lightning)(tracker, module)
+
+
+def _hook_accelerate(tracker: Tracker, module: Any) -> None:
+    """The state gets a file of its own: a registered object would make checkpoints unloadable without it."""
+    waiting: List[Any] = []
+
+    def save(folder: Any, *_: Any, **__: Any) -> None:
+        run = tracker.run()
+        if run is not None and run.rank == 0:
+            with open(os.path.join(folder, STATE_FILE), "w", encoding="utf-8") as file:
+                json.dump(run.state_dict(), file)
+
+    def load(folder: Any, *_: Any, **__: Any) -> None:
+        with suppress(FileNotFoundError), open(os.path.join(folder, STATE_FILE), "rb") as file:
+            waiting[:] = [json.load(file)]
+
+    def rewind(*_: Any, **__: Any) -> None:
+        """Only training rewinds. A script may also load its best checkpoint, to test it."""
+        run = tracker.run()
+        if run is not None:
+            state = waiting.pop() if waiting else None
+            begin_training(run, None, state)
+            if state is not None:
+                tracker.resumed()
+
+    _after(tracker, module, "save_accelerator_state", save)
+    _after(tracker, module, "load_accelerator_state", load)
+    _after(tracker, module.Accelerator, "backward", rewind)
 
 
 def _hook_trainer(tracker: Tracker, module: Any) -> None:
@@ -88,7 +122,7 @@ def _hook_lightning(tracker: Tracker, module: Any) -> None:
     after("log_metrics", extend)
 
 
-def _after(tracker: Tracker, owner: type, name: str, then: Callable[..., None]) -> None:
+def _after(tracker: Tracker, owner: Any, name: str, then: Callable[..., None]) -> None:
     original = getattr(owner, name)
 
     @wraps(original)

@@ -123,7 +123,8 @@ def _on_group(group: Optional[Tuple[int, int]]) -> None:
             say_line(
                 1,
                 "init() ran before init_process_group(), and no variable gave the rank, so each of the %d "
-                "ranks logs to a separate run. Call init() after it, or pass rank and world_size." % group[1],
+                "ranks logs to a separate run unless they share a key. Call init() after it, or pass rank "
+                "and world_size." % group[1],
             )
 
 

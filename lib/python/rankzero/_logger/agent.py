@@ -24,6 +24,8 @@ NOT_FOR_DAEMONS = (
     "RANKZERO_DAEMON_LOG",
 )
 """Meant for the trainer alone: options of its Node, its own loggers' marks."""
+NO_API_KEY = "withheld-by-rankzero"
+"""What a Comet script gets in place of the API key. It must not hide the key in a file from a daemon."""
 PATHS = (
     "OTEL_EXPORTER_OTLP_CERTIFICATE", "OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE",
     "OTEL_EXPORTER_OTLP_CLIENT_KEY",
@@ -153,7 +155,7 @@ def spawn_daemon(argv: List[str], env: Dict[str, str]) -> None:
 
     clean = {
         name: value if name in NATIVE_VARIABLES else as_native(value)
-        for name, value in env.items() if name not in NOT_FOR_DAEMONS
+        for name, value in env.items() if name not in NOT_FOR_DAEMONS and value != NO_API_KEY
     }
     for name in PATHS:
         if clean.get(name):

@@ -12,7 +12,7 @@ from .._base.texts import as_native
 from .._rank.detect import DEFAULT_ROLE, Identity
 from .._rank.select_run import Where
 from ..errors import RankzeroError
-from .agent import NATIVE_VARIABLES, NOT_FOR_DAEMONS
+from .agent import NATIVE_VARIABLES, NO_API_KEY, NOT_FOR_DAEMONS
 
 REFUSALS = ("USAGE", "NO_SUCH_RUN", "COLLISION", "NOT_READABLE", "NOT_WRITABLE", "UNAVAILABLE")
 """The errors that init() raises. After any other, training goes on."""
@@ -139,7 +139,7 @@ def ask(given: Mapping[str, str], words: List[str]) -> Dict[str, Any]:
     env = {
         name: value if name in NATIVE_VARIABLES else as_native(value)
         for name, value in given.items()
-        if name not in NOT_FOR_DAEMONS
+        if name not in NOT_FOR_DAEMONS and value != NO_API_KEY
     }
     try:
         done = subprocess.run(

@@ -15,6 +15,8 @@ from .purpose import opening_for
 from .worker_run import WorkerRun
 
 INHERITED = ("project", "group", "tags", "rank", "world_size", "local_rank", "role", "mesh", "capture")
+INTO = "_into"
+"""An option: what takes the values in place of a run, so that no run is started or ended."""
 OF_ONE_RUN = ("key", "resume", "fork_from", "fork_step")
 
 _held: "WeakKeyDictionary[Run, int]" = WeakKeyDictionary()
@@ -31,10 +33,14 @@ def _lock() -> Any:
     return _locks.setdefault(os.getpid(), threading.RLock())
 
 
+def current(options: Mapping[str, Any]) -> Optional[Run]:
+    return options.get(INTO) or start.current()
+
+
 def join(options: Mapping[str, Any], kind: str = "evaluation", state: Optional[State] = None) -> Run:
     """The open run, or else a new one. `options` are the arguments of `init()`; the rest is a `Purpose`."""
-    run = start.current()
-    if run is not None and is_held(run):
+    run = current(options)
+    if run is not None and (INTO in options or is_held(run)):
         return run
     with opening_for(kind, None if state is None else state[run_state.KEY]):
         return _init(options)
@@ -48,6 +54,8 @@ def begin(options: Mapping[str, Any], continues: bool = False, state: Optional[S
         continues: Whether it carries on an earlier training.
         state: The state in its checkpoint, which shows whether that is the training in the open run.
     """
+    if INTO in options:
+        return join(options)
     with _lock():
         run = join(options, "evaluation" if continues else "training", state)
         if is_held(run) and not (continues and may_be_of(run, state)) and not isinstance(run, SilentRun):

@@ -161,23 +161,22 @@ def log_artifact(run: Optional[Run], artifact: Artifact) -> Any:
     return LoggedArtifact(artifact.name, artifact.artifact_type, version)
 
 
-def log_model_version(run: Optional[Run], name: str, files: Mapping[str, Any], metadata: Any) -> None:
-    if run is not None:
-        contents = versions.Contents()
-        for path, source in files.items():
-            contents.add(source, path, copy=False)
-        versions.log(run, name, "model", contents, (), metadata)
+def log_model_version(run: Run, name: str, files: Mapping[str, Any], metadata: Any) -> versions.Version:
+    contents = versions.Contents()
+    for path, source in files.items():
+        contents.add(source, path, copy=False)
+    return versions.log(run, name, "model", contents, (), metadata)
 
 
 def get_artifact(run: Run, reference: str, version_or_alias: Optional[str]) -> LoggedArtifact:
     """`reference`: `[workspace/]name[:version_or_alias]`. Raises LookupError."""
     path, which = versions.split(reference)
-    version = _find(run, path[-1], str(version_or_alias or which))
+    version = find(run, path[-1], str(version_or_alias or which))
     run.use(version.id)
     return LoggedArtifact(path[-1], version.facts["type"], version)
 
 
-def _find(run: Run, name: str, which: str) -> versions.Version:
+def find(run: Run, name: str, which: str) -> versions.Version:
     major = re.fullmatch(r"(\d+)\.0\.0", which)
     if major is None:
         return versions.find(run, None, name, "latest" if which == "Latest" else which)

@@ -8,6 +8,7 @@ from typing import Any, Callable, Dict, List, Optional, Sequence, Set, TypeVar, 
 
 from ..._base.interrupts import is_foreign
 from ..._base.messages import say_line
+from ..._base.values import number_of
 from ..._media import convert as made
 from ...types import Run
 from ..large_files import is_too_large
@@ -25,10 +26,13 @@ def safe(method: F) -> F:
     versions of comet_ml have keeps nothing from being logged."""
     parameters = inspect.signature(method).parameters
     takes_all = any(one.kind is inspect.Parameter.VAR_KEYWORD for one in parameters.values())
+    writes = method.__name__.startswith(("log_", "set_name", "set_model", "add_", "get_artifact"))
 
     @functools.wraps(method)
     def call(self: "Files", *args: Any, **kwargs: Any) -> Any:
         try:
+            if self.ended and writes:
+                self._takes(method.__name__)
             unknown = [] if takes_all else [name for name in kwargs if name not in parameters]
             for name in unknown:
                 kwargs.pop(name)
@@ -48,14 +52,19 @@ class Files:
     def __init__(self) -> None:
         self._run: Optional[Run] = None
         self._step: Optional[int] = None
-        self._context: Optional[str] = None
+        self._is_new = False
+        """Whether a step was set that no metric has yet."""
+        self.context: Optional[str] = None
+        self.ended = False
+        self._models: Dict[str, Any] = {}
+        """The last version of each model."""
         self._html = ""
         self._told: Set[str] = set()
         self._lock = threading.RLock()
 
     def __getstate__(self) -> Dict[str, Any]:
         """Sent elsewhere it is silent, as its run is."""
-        return {name: value for name, value in self.__dict__.items() if name != "_lock"}
+        return {**self.__dict__, "_lock": None, "_models": {}, "_fits": None}
 
     def __setstate__(self, state: Dict[str, Any]) -> None:
         self.__dict__.update(state)
@@ -69,6 +78,31 @@ class Files:
         rank = getattr(self._run, "rank", None)
         say_line(rank, "comet: %s: %s. Training continues; this warning is shown once." % (what, why))
 
+    def _takes(self, call: str) -> bool:
+        """Whether it has a run to log to. Warns if it had one."""
+        if self.ended and not getattr(self, "disabled", False):
+            self._say_once("ended experiment", "%s() and later calls are not recorded. A process has one "
+                           "running experiment; continue an earlier one with ExistingExperiment" % call)
+        return self._run is not None
+
+    def _in_context(self, name: str) -> str:
+        return "%s_%s" % (self.context, name) if self.context else name
+
+    @safe
+    def set_step(self, step: Optional[int]) -> None:
+        """Holds until another one is set, here or by a call that names one."""
+        if step is not None:
+            number, _ = number_of(step)
+            if number is None or number != int(number) or number < 0:
+                return self._say_once("step", "a step must be a non-negative integer, not %r" % (step,))
+            self._step, self._is_new = int(number), True
+
+    @safe
+    def _watched(self, name: str, values: Any, step: int) -> None:
+        """A histogram that leaves the step of the script as it is."""
+        if self._run is not None:
+            self._run.histogram(name, values.detach(), step=step)
+
     def _asset(
         self, source: Any, name: Optional[str] = None, type: str = "asset", step: Optional[int] = None,
         metadata: Optional[Dict[str, Any]] = None, **more: Any,
@@ -76,11 +110,10 @@ class Files:
         answer = self._answer(name, step)
         if self._run is None:
             return answer
-        if step is not None:
-            self._step = step
+        self.set_step(step)
         about = {**(metadata or {}), **more}
-        if self._context:
-            about["context"] = self._context
+        if self.context:
+            about["context"] = self.context
         self._run.asset(source, name, type, self._step, about or None)
         return answer
 
@@ -97,10 +130,9 @@ class Files:
         if metadata:
             self._say_once("%s(metadata=…)" % call,
                            "metadata is ignored because it could differ between ranks")
-        name = "%s_%s" % (self._context, name) if self._context else name
+        name = self._in_context(name)
         answer = self._answer(name, step)
-        if step is not None:
-            self._step = step
+        self.set_step(step)
         if self._run is not None:
             getattr(self._run, call)(name, *values, step=self._step)
         return answer
@@ -156,7 +188,8 @@ class Files:
         else:
             own = os.path.basename(file_or_folder) if is_path else str(name)
             files = {file_name or own: made.content_of(file_or_folder)}
-        log_model_version(self._run, str(name), files, metadata)
+        if self._run is not None:
+            self._models[str(name)] = log_model_version(self._run, str(name), files, metadata)
         for each, source in files.items():
             if is_too_large(source):
                 self._say_once("log_model", "a file over 2 GiB is stored only in the artifact version")

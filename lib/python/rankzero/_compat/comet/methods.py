@@ -21,7 +21,7 @@ METHODS: Dict[str, Tuple[str, str]] = {
     "create_confusion_matrix": (DIFFERENT, "examples and images are ignored"),
     "create_embedding_image": (MISSING, "embeddings are not supported"),
     "create_symlink": (MISSING, _NO_SERVER),
-    "disable_mp": (MISSING, "not needed: Comet's monkey patches are never installed"),
+    "disable_mp": (MISSING, "not supported: set `COMET_DISABLE_AUTO_LOGGING=1`"),
     "display": (MISSING, _NO_SERVER),
     "display_project": (MISSING, _NO_SERVER),
     "end": (DIFFERENT, "ends this rank; the run ends when all ranks have ended"),
@@ -99,26 +99,51 @@ PAGE = """# comet_ml compatibility
 
 <!-- Generated from lib/python/rankzero/_compat/comet/methods.py. -->
 
-How the [drop-in](../guide/frameworks/comet.md) differs from `comet_ml.Experiment` %(sdk)s, for every public
+How the [drop-in](../guide/from-comet.md) differs from `comet_ml.Experiment` %(sdk)s, for every public
 method.
 
-Set `COMET_API_KEY` in the environment of `rankzero run`. The `api_key=` argument applies only without
-`rankzero run`, when the first rank of each node starts the background processes.
+Set `COMET_API_KEY` and `COMET_WORKSPACE` in the environment of `rankzero run`. The arguments `api_key` and
+`workspace` apply only without it. Under `--take comet`, the script sees a placeholder for the API key.
 
-An unsupported call prints one warning on stderr and does nothing. It does not raise an exception.
+An unsupported call, or one on an ended experiment, prints one warning on stderr and does nothing.
 
 ## Creating an experiment
 
 - **`Experiment`** ends the previous experiment of the same process. It captures console output unless
-  `auto_output_logging` is None or False, and ignores Comet's other automatic logging arguments. rankzero
-  still logs PyTorch metrics (`torch/*`), system metrics, the git commit and the
-  installed packages; `--no-auto-log`, `--system-metrics no` and `--no-provenance` turn these off.
+  `auto_output_logging` is None or False.
 - **`OfflineExperiment`**, or `COMET_START_ONLINE=0`, writes an archive to the run directory. Upload it with
   `rankzero sync` or `comet upload`. Under `rankzero run`, `--offline` and the environment take precedence.
-- **`start()`** treats every mode as `get_or_create`, except that `create` ends the running experiment of the
-  process. If two concurrent jobs use the same experiment key, the second is refused. A job that starts after
-  the first has ended continues its experiment, prints a notice, and lists the previous runs in Comet under
-  `rankzero earlier runs`.
+- **`start()`** treats every mode as `get_or_create`, except that `create` starts a new run.
+- **Keys.** An unknown key creates a run. One that several projects have needs `project_name`; without it, a
+  new run starts with a warning. Of two concurrent jobs with one key, the second is refused. A new run with an
+  old key adds to its experiment, which lists the others under `rankzero earlier runs`.
+- **Steps.** A metric keeps one value per step and rank, where Comet keeps all. Values without a step are
+  numbered, and `backward()` does not advance the step. There is no `curr_step` or `process duration`,
+  and an archive has the parameter `rankzero/archive`.
+
+## Automatic logging
+
+It needs `--take comet`. `parse_args`, `auto_param_logging`, `auto_metric_logging`, their `COMET_AUTO_LOG_*`
+variables and `COMET_DISABLE_AUTO_LOGGING` work as in Comet. A name that would replace a value of the script
+or of an earlier fit gets a prefix, from `fit-2/` to `fit-101/`.
+
+| Source | Differences |
+|---|---|
+| Command line | Options keep their names beside positional arguments |
+| Keras 3 | `loss` of every batch and `epoch/loss`, for `batch_loss` and `loss`. No optimizer settings |
+| XGBoost, LightGBM | `valid/rmse` for `valid_rmse`, from step 0. Only the booster's parameters |
+| scikit-learn | Only the outermost `fit()`, and its class as `estimator`. A search logs `cv/*` |
+| PyTorch | `torch/*` metrics instead of `loss` |
+| Graphs, histograms, other frameworks | Not logged. For TensorBoard, use `--take comet,tensorboard` |
+| Code, git, packages, system metrics | Recorded by rankzero, and turned off by its own flags |
+
+## Other modules
+
+- **`load_model()`** reads this runs directory. `registry://` finds any logged model, without registration.
+- **`watch()`** logs the gradient of one backward pass, not the sum since the last histogram.
+- **`Optimizer`** runs a grid in order, with `gridSize` evenly spaced values. `bayes` falls back to random
+  search with a warning. Without `maxCombo`, that stops after 20 trials. Failed trials are not retried.
+- **`API`**, `APIExperiment`, the other integrations and the `comet` command are not supported.
 
 ## Attributes
 

@@ -4,18 +4,12 @@ from typing import Any, List, Optional, Sequence
 from ..shims import Missing, say_once
 
 
-class ExperimentConfig:
-    """What start() reads of it: `disabled`, `name` and `tags`."""
-
-    def __init__(
-        self, disabled: bool = False, name: Optional[str] = None, tags: Optional[Sequence[str]] = None,
-        **_: Any,
-    ) -> None:
-        self.disabled, self.name, self.tags = disabled, name, tags
+class CometException(Exception):
+    """Scripts name it and its subclasses in `except`."""
 
 
 class ConfusionMatrix:
-    """Counts as they come; log_confusion_matrix(matrix=…) takes it."""
+    """log_confusion_matrix(matrix=…) takes it."""
 
     def __init__(
         self, y_true: Any = None, y_predicted: Any = None, labels: Optional[Sequence[str]] = None, **_: Any
@@ -29,10 +23,6 @@ class ConfusionMatrix:
     def compute_matrix(self, y_true: Any, y_predicted: Any, *_: Any, **__: Any) -> None:
         self.true += list(y_true)
         self.predicted += list(y_predicted)
-
-
-def login(*_: Any, **__: Any) -> None:
-    """The key is that of `rankzero run`: COMET_API_KEY."""
 
 
 class API(Missing):

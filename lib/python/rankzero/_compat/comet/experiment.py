@@ -1,38 +1,41 @@
-"""For trainers written for comet_ml: `from rankzero.comet import Experiment, OfflineExperiment, start`.
+"""`comet_ml.Experiment`, for every rank of a job.
 
-In: the calls of comet_ml.Experiment 3.58.8, on every rank. Out: one run, by the road of all runs.
-Invariants: nothing here raises into training, waits for a server or needs comet_ml; what is not supported
-says so once on stderr and goes on. docs/reference/comet-ml.md lists every method: same, different, missing.
-
-Ranks log the same names as they did with one process: rows are merged over ranks; equal parameters, others,
-tags and assets are one. Contexts are part of a metric's name (`train_loss`), as Comet shows them.
+Nothing here raises into training or waits for a server. Ranks log the same names as they did with one
+process: rows are merged over ranks; equal parameters, others, tags and assets are one. Contexts are part of a
+metric's name (`train_loss`), as Comet shows them.
 """
+
 import hashlib
 import json
 import os
+import sys
 import time
 from contextlib import contextmanager
 from typing import Any, Dict, Iterator, List, Mapping, Optional, Set
 
-from ._base.bounded_io import read_aside
-from ._base.fields import fields_of
-from ._base.values import number_of
-from ._compat.comet import artifacts
-from ._compat.comet.artifacts import Artifact
-from ._compat.comet.attributes import inert_attributes
-from ._compat.comet.files import Files, safe
-from ._compat.comet.methods import METHODS
-from ._compat.comet.names import API, ConfusionMatrix, ExperimentConfig, login
-from ._compat.shims import environment, missing
-from ._logger.purpose import opening_for
-from ._logger.start import init
-from ._media.convert import comet_key
-from .errors import RankzeroError
+from ..._base.bounded_io import read_aside
+from ..._base.fields import fields_of
+from ..._media.convert import comet_key
+from ...errors import RankzeroError
+from ...types import Run, SilentRun
+from .. import staging
+from . import artifacts, opening
+from .arguments import parameters_of
+from .artifacts import Artifact
+from .attributes import inert_attributes
+from .files import Files, safe
+from .fits import Fit, Fits
+from .methods import METHODS
+from .names import ConfusionMatrix
+from .settings import get_config
 
-__all__ = [
-    "API", "Artifact", "ConfusionMatrix", "ExistingExperiment", "Experiment", "ExperimentConfig",
-    "OfflineExperiment", "get_global_experiment", "get_running_experiment", "login", "start",
-]
+SWITCHES = {
+    "parse_args": "cli_arguments",
+    "auto_param_logging": "parameters",
+    "auto_metric_logging": "metrics",
+    "log_graph": "graph",
+}
+"""Arguments, and their settings below `comet.auto_log`."""
 
 _running: Optional["Experiment"] = None
 
@@ -41,72 +44,147 @@ PREFIX_ENDS = "_:-+./|"
 KEY_WAIT_S = 5
 """How long get_key() waits for a head."""
 
+
 class Experiment(Files):
     """As comet_ml.Experiment, for every rank of a job. Keywords that have no meaning here are ignored."""
 
     _offline = False
+    _logs_arguments = False
+    """Under `--take comet`."""
+    parse_args: bool
+    log_graph: bool
 
     def __init__(
-        self, api_key: Optional[str] = None, project_name: Optional[str] = None,
+        self,
+        api_key: Optional[str] = None,
+        project_name: Optional[str] = None,
         workspace: Optional[str] = None,
-        *_: Any, experiment_key: Optional[str] = None, disabled: bool = False,
-        auto_output_logging: Any = "default", _resume: bool = False, **__: Any,
+        *_: Any,
+        experiment_key: Optional[str] = None,
+        disabled: bool = False,
+        auto_output_logging: Any = "default",
+        _mode: Optional[str] = None,
+        **more: Any,
     ) -> None:
         super().__init__()
         self._pid = os.getpid()
         self.curr_epoch: Optional[int] = None
-        self._is_new = False
-        """Whether a step was set that no metric has yet."""
-        self.context: Optional[str] = None
         self.name: Optional[str] = None
         self.tags: Set[str] = set()
         self.metrics: Dict[str, Any] = {}
         self.params: Dict[str, Any] = {}
         self.others: Dict[str, Any] = {}
-        self._given = (experiment_key, project_name)
+        self._opened: Optional[Run] = None
+        """Its run, also after `end()`."""
+        self._given_key = opening.key_of(experiment_key, _mode)
+        self._key: Optional[str] = None
+        self._has_waited = False
+        self._fits: Optional[Fits] = None
         self._unlogged_epoch: Dict[str, Any] = {}
         """Waits for the next metrics, which give it a step."""
         self._epoch_step: Optional[int] = None
-        vars(self).update(inert_attributes())
+        config = get_config()
+        vars(self).update(inert_attributes(), config=config)
+        for name, setting in SWITCHES.items():
+            setattr(
+                self, name, config.get_bool(more.get(name, True), "comet.auto_log." + setting, True, True)
+            )
         self.api_key, self.auto_output_logging = api_key, auto_output_logging
-        self.project_name = project_name or os.environ.get("COMET_PROJECT_NAME")
-        self.workspace = workspace or os.environ.get("COMET_WORKSPACE")
-        self.ended = False
-        self.disabled = disabled
-        if disabled:
+        self.project_name = project_name or config["comet.project_name"]
+        self.workspace = workspace or config["comet.workspace"]
+        self.disabled = disabled or config.get_bool(None, "comet.auto_log.disable", False)
+        if self.disabled:
             return
-        _end_previous()
-        backend = {"RANKZERO_BACKEND": "comet", "COMET_API_KEY": api_key, "COMET_WORKSPACE": workspace}
-        if self._offline:
-            backend["RANKZERO_OFFLINE"] = "yes"
+        resumes = _mode not in (None, "create") or (_mode is None and experiment_key is None)
+        self._open(
+            opening.Request(
+                self._given_key,
+                resumes,
+                project_name,
+                api_key,
+                workspace,
+                self._offline,
+                auto_output_logging not in (None, False),
+            )
+        )
+        if self._logs_arguments and self.parse_args and sys.argv[1:]:
+            self.log_parameters(parameters_of(sys.argv[1:]))
+        if more.get("optimizer_data"):
+            self._join_search(more["optimizer_data"])
+
+    def _open(self, request: opening.Request) -> None:
+        """A process has one run at a time: a loop over seeds makes one in each turn, and often ends none."""
         global _running
-        _running = self
-        capture = auto_output_logging not in (None, False)
-        has_key = experiment_key or os.environ.get("COMET_EXPERIMENT_KEY")
-        # Not `must`: the experiment may exist in Comet without a run in this directory.
-        resume = "allow" if _resume and has_key else None
+        before, _running = own_experiment(), self
+        if before is not None and request.key and request.resumes and before._has_key(request.key):
+            self._run = self._opened = before._run
+            self._fits = before._fits
+            return
+        if before is not None:
+            before.end()
         try:
-            with environment(backend), opening_for("script" if has_key else "drop-in"):
-                self._run = init(project=project_name, key=experiment_key, capture=capture, resume=resume)
+            self._run = self._opened = opening.open_run(request)
         except RankzeroError as error:
-            return self._say_once("Experiment", "%s; nothing is recorded. %s" % (error.message, error.remedy))
-        if os.environ.get("RANKZERO_RUN") and api_key and not os.environ.get("COMET_API_KEY"):
-            self._say_once("api_key", "an API key in code is ignored under rankzero run: "
-                           "set COMET_API_KEY in its environment")
+            self._say_once("Experiment", "%s; nothing is recorded. %s" % (error.message, error.remedy))
+
+    # --- what frameworks, automatic logging and the optimizer call
+
+    def __internal_api__log_metrics__(self, *args: Any, framework: Any = None, **options: Any) -> None:
+        self.log_metrics(*args, **options)
+
+    def __internal_api__log_parameters__(
+        self, parameters: Any, prefix: Optional[str] = None, step: Optional[int] = None, **_: Any
+    ) -> None:
+        self.log_parameters(parameters, prefix, step)
+
+    def __internal_api__set_model_graph__(self, graph: Any, **_: Any) -> None:
+        if self.log_graph and graph is not None:
+            self.set_model_graph(str(graph))
+
+    def __internal_api__log_metric__(self, *args: Any, framework: Any = None, **options: Any) -> None:
+        self.log_metric(*args, **options)
+
+    # Their names in Transformers before 4.43.
+    _log_metrics = __internal_api__log_metrics__
+    _log_parameters = __internal_api__log_parameters__
+    _set_model_graph = __internal_api__set_model_graph__
+
+    def _fit_of(self, model: Any) -> Fit:
+        """A Keras `model` continues the steps of its last fit."""
+        assert self._opened is not None
+        self._fits = self._fits or Fits(self._opened)
+        return Fit(self) if model is None else self._fits.of_model.setdefault(model, Fit(self))
+
+    @safe
+    def _join_search(
+        self, trial: Mapping[str, Any], metric: Optional[str] = None, is_max: bool = False
+    ) -> None:
+        self.log_parameters(trial["parameters"])
+        self.log_others({"optimizer_" + name: trial[name] for name in ("id", "count")})
+        if metric is not None and self._run is not None:
+            self._run.define(metric, best="max" if is_max else "min")
 
     # --- metrics and parameters
 
     @safe
     def log_metric(
-        self, name: Any, value: Any, step: Optional[int] = None, epoch: Optional[int] = None,
+        self,
+        name: Any,
+        value: Any,
+        step: Optional[int] = None,
+        epoch: Optional[int] = None,
         include_context: bool = True,
     ) -> None:
         self.log_metrics({str(name): value}, None, step, epoch, include_context)
 
     @safe
     def log_metrics(
-        self, dic: Mapping[str, Any], prefix: Optional[str] = None, step: Optional[int] = None,
-        epoch: Optional[int] = None, include_context: bool = True,
+        self,
+        dic: Mapping[str, Any],
+        prefix: Optional[str] = None,
+        step: Optional[int] = None,
+        epoch: Optional[int] = None,
+        include_context: bool = True,
     ) -> None:
         self.set_step(step)
         self.set_epoch(epoch)
@@ -120,6 +198,9 @@ class Experiment(Files):
             step, self._is_new = self._step if self._is_new else None, False
             epoch_values, self._unlogged_epoch = self._unlogged_epoch, {}
             self._run.log({**epoch_values, **values}, step=step)
+        if self._fits is not None:
+            for name in values:
+                self._fits.last_steps.pop(name, None)
 
     @safe
     def log_parameter(self, name: Any, value: Any, step: Optional[int] = None) -> None:
@@ -127,7 +208,10 @@ class Experiment(Files):
 
     @safe
     def log_parameters(
-        self, parameters: Mapping[str, Any], prefix: Optional[str] = None, step: Optional[int] = None,
+        self,
+        parameters: Mapping[str, Any],
+        prefix: Optional[str] = None,
+        step: Optional[int] = None,
         nested_support: bool = True,
     ) -> None:
         self.set_step(step)
@@ -194,11 +278,11 @@ class Experiment(Files):
     def get_callback(self, framework: str, *_: Any, **__: Any) -> Any:
         """What it logs is of this run; the framework is there, since the script has imported it."""
         if framework == "keras":
-            from .keras import RankzeroCallback as OfKeras
+            from ...keras import RankzeroCallback as OfKeras
 
             return OfKeras()
         if framework == "transformers":
-            from .transformers import RankzeroCallback as OfTransformers
+            from ...transformers import RankzeroCallback as OfTransformers
 
             return OfTransformers()
         raise ValueError("there is no callback for %s" % framework)
@@ -222,15 +306,6 @@ class Experiment(Files):
         self.tags.update(str(tag) for tag in tags)
         if self._run is not None:
             self._run.tags([str(tag) for tag in tags])
-
-    @safe
-    def set_step(self, step: Optional[int]) -> None:
-        """Holds until another one is set, here or by a call that names one."""
-        if step is not None:
-            number, _ = number_of(step)
-            if number is None or number != int(number) or number < 0:
-                return self._say_once("step", "a step must be a non-negative integer, not %r" % (step,))
-            self._step, self._is_new = int(number), True
 
     @safe
     def set_epoch(self, epoch: Optional[int]) -> None:
@@ -287,21 +362,26 @@ class Experiment(Files):
     @safe
     def get_key(self) -> Optional[str]:
         """The key of the one experiment, the same on all ranks; None when no head is known within 5 s."""
-        if self._run is None:
-            return None
-        until = time.monotonic() + KEY_WAIT_S
+        if self._opened is None or isinstance(self._opened, SilentRun) or self._key is not None:
+            return self._key
+        until, self._has_waited = time.monotonic() + (0 if self._has_waited else KEY_WAIT_S), True
         while True:
-            key, given = self._key_of_head(), self._given[0]
+            key, given = self._key_of_head(), self._given_key
             # A key that was generated gives way to the one that was given, as soon as the head hears of it.
-            is_known = key is not None and (given is None or key.startswith(given))
-            if is_known or time.monotonic() > until:
+            if key is not None and (given in (None, comet_key(key)) or key.startswith(given or "")):
+                self._key = comet_key(key)
+            if self._key is not None or time.monotonic() >= until:
                 return None if key is None else comet_key(key)
             time.sleep(0.1)
 
+    def _has_key(self, key: str) -> bool:
+        """A script can know a generated key only from `get_key()`."""
+        return comet_key(key) in (self._key, self._given_key and comet_key(self._given_key))
+
     def _key_of_head(self) -> Optional[str]:
-        run, directory = self._run, getattr(self._run, "_dir", None)
+        run, directory = self._opened, staging.runs_directory(self._opened)
         run_id = None if run is None else run._known_id()
-        if run_id is None or directory is None:
+        if run_id is None:
             return None
         try:
             picture = json.loads(read_aside(os.path.join(directory, run_id, "status.json")))
@@ -324,7 +404,7 @@ class Experiment(Files):
 
     @property
     def alive(self) -> bool:
-        return self._run is not None
+        return self._run is not None and self._run._state() != "ended"
 
     @property
     def url(self) -> Optional[str]:
@@ -368,69 +448,11 @@ class Experiment(Files):
         return missing
 
 
-def _end_previous() -> None:
-    """A process has one run at a time: a loop over seeds makes one in each turn, and often ends none."""
-    if _running is not None and _running.alive and _running._pid == os.getpid():
-        _running.end()
-
-
 def get_running_experiment() -> Optional[Experiment]:
     """The one that was made last in this process; None: there is none."""
     return _running
 
 
-get_global_experiment = get_running_experiment
-
-
-def __getattr__(name: str) -> Any:
-    """What only comet_ml has: says so once, and does nothing."""
-    return missing("comet", name)
-
-
-class OfflineExperiment(Experiment):
-    """Sends nothing while it runs: `rankzero sync` or `comet upload` takes the archive that it leaves."""
-
-    _offline = True
-
-    def __init__(
-        self, project_name: Optional[str] = None, workspace: Optional[str] = None, *_: Any, **more: Any
-    ) -> None:
-        super().__init__(more.pop("api_key", None), project_name, workspace, **more)
-
-
-class ExistingExperiment(Experiment):
-    """Continues the run with that key, unless a live job holds it."""
-
-    def __init__(
-        self, api_key: Optional[str] = None, previous_experiment: Optional[str] = None, *_: Any, **more: Any
-    ) -> None:
-        super().__init__(api_key, **{"experiment_key": previous_experiment, "_resume": True, **more})
-
-
-def start(
-    api_key: Optional[str] = None, workspace: Optional[str] = None, project: Optional[str] = None,
-    project_name: Optional[str] = None, experiment_key: Optional[str] = None, mode: Optional[str] = None,
-    online: Optional[bool] = None, source: Optional[str] = None, experiment_config: Any = None,
-) -> Experiment:
-    """As comet_ml.start; the run with `experiment_key` is continued or created, unless `mode` is `create`.
-
-    The running experiment goes on, unless `mode` is `create`, or it has another key or project.
-    """
-    asked = (experiment_key, project or project_name)
-    before = _running if _running is not None and _running.alive and mode != "create" else None
-    if before is not None and all(new in (None, old) for new, old in zip(asked, before._given)):
-        return before
-    kind = OfflineExperiment if online is False else Experiment
-    disabled = bool(getattr(experiment_config, "disabled", False))
-    # What code says comes before COMET_START_ONLINE.
-    with environment({"RANKZERO_OFFLINE": "no" if online else None}):
-        one = kind(
-            api_key=api_key, project_name=project or project_name, workspace=workspace,
-            experiment_key=experiment_key, disabled=disabled, _resume=mode != "create",
-        )
-    name, tags = getattr(experiment_config, "name", None), getattr(experiment_config, "tags", None)
-    if name:
-        one.set_name(name)
-    if tags:
-        one.add_tags(list(tags))
-    return one
+def own_experiment() -> Optional[Experiment]:
+    """The running experiment, unless it has ended or a fork has copied it."""
+    return _running if _running is not None and _running.alive and _running._pid == os.getpid() else None

@@ -1,0 +1,81 @@
+"""Finds the run of an experiment key: the run's key if Comet accepts that, and otherwise its digest."""
+
+import json
+import os
+from contextlib import suppress
+from typing import Any, Dict, List, Optional, Sequence
+
+from ..._base.bounded_io import read_aside
+from ..._base.process import read_facts
+from ..._base.settings import is_switched_off
+from ..._logger.ended_runs import wait_until_readable
+from ..._media.convert import comet_key
+from ..._rank.detect import parse_owner
+from ..._rank.owner import with_mark
+from ...errors import RankzeroError
+from ..shims import say_once
+
+Summary = Dict[str, Any]
+
+
+def options_for(key: str, project: Optional[str]) -> Dict[str, Any]:
+    """The arguments of `init()` that continue the experiment with this key, or create it."""
+    by_project = {one["project"]: one for one in _runs_with(key)}
+    if project in by_project:
+        by_project = {project: by_project[project]}
+    elif project is not None:
+        # A key that the script has made up may be free in another project.
+        by_project = {name: one for name, one in by_project.items() if one["key"] != key}
+    if len(by_project) > 1:
+        why = "the projects %s all have it, so a new run starts: pass project_name" % ", ".join(
+            sorted(by_project)
+        )
+        say_once("comet", "experiment key " + key, why)
+        return {"key": None, "project": project}
+    for found in by_project.values():
+        if _is_parents(found):
+            return {"key": None, "project": None}
+        return {"key": found["key"], "project": found["project"], "resume": "allow"}
+    # Not `must`: the experiment may exist in Comet without a run in this directory.
+    return {"key": key, "project": project, "resume": "allow"}
+
+
+def directory_of(place: Sequence[str]) -> str:
+    """`place`: an experiment key, or a workspace, a project and a name. Raises LookupError."""
+    is_named = len(place) > 1
+    found = (
+        [one for one in _runs() if [one["project"], one["name"]] == place[1:]]
+        if is_named
+        else _runs_with(place[0])
+    )
+    if not found:
+        raise LookupError("there is no such experiment")
+    return str(found[-1]["dir"])
+
+
+def _runs() -> List[Summary]:
+    """Oldest first."""
+    from ..._reader.frames import ask_json  # Lazy, since most scripts pass no key.
+
+    wait_until_readable()
+    try:
+        return [] if is_switched_off() else list(ask_json(["--what", "labels"]))
+    except RankzeroError as error:
+        say_once("comet", "experiment key", "cannot find its run, so a new one may start: " + error.message)
+        return []
+
+
+def _runs_with(key: str) -> List[Summary]:
+    return [one for one in _runs() if key in (one["key"], comet_key(one["key"]))]
+
+
+def _is_parents(found: Summary) -> bool:
+    """A child that names its parent's run would be taken for another job."""
+    owner = parse_owner(with_mark(os.environ), read_facts())
+    if owner is not None:
+        with suppress(ValueError, KeyError, TypeError):
+            return bool(
+                json.loads(read_aside(os.path.join(found["dir"], "endpoint.json")))["meeting"]
+                == owner.meeting
+            )
+    return False
