@@ -28,7 +28,7 @@ ofNewest('sklearn', (scripts) => {
     // The reference lists this difference.
     if (script === 'estimator') theirs.params.estimator = 'ridge'
     expect(ours).toEqual(theirs)
-    expect(stderr.includes('has ended')).toBe(script === 'by_hand')
+    expect(stderr.includes('ended experiment')).toBe(script === 'by_hand')
   })
 
   it('loads the models that it has logged', async () => {

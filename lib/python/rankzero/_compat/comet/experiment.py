@@ -11,6 +11,7 @@ import os
 import sys
 import time
 from contextlib import contextmanager
+from importlib import import_module
 from typing import Any, Dict, Iterator, List, Mapping, Optional, Set
 
 from ..._base.bounded_io import read_aside
@@ -277,14 +278,8 @@ class Experiment(Files):
     @safe
     def get_callback(self, framework: str, *_: Any, **__: Any) -> Any:
         """What it logs is of this run; the framework is there, since the script has imported it."""
-        if framework == "keras":
-            from ...keras import RankzeroCallback as OfKeras
-
-            return OfKeras()
-        if framework == "transformers":
-            from ...transformers import RankzeroCallback as OfTransformers
-
-            return OfTransformers()
+        if framework in ("keras", "transformers"):
+            return import_module("rankzero." + framework).RankzeroCallback()
         raise ValueError("there is no callback for %s" % framework)
 
     def get_keras_callback(self) -> Any:
