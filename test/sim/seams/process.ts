@@ -9,6 +9,7 @@ export function procStart(pid: number): number {
   return seen ? process.started : 0
 }
 
+export const isRunning = (pid: number, start: number): boolean => procStart(pid) === start
 export const pidNamespace = (): number => 1
 export const networkNamespace = (): number => 1
 export const bootId = (): string => me().node.bootId
