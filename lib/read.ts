@@ -6,7 +6,8 @@ import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { readStatus } from './backend/local.ts'
 import { hasLedger } from './ledger/bucket-head.ts'
-import { fetchMediaOf, refreshRun } from './ledger/fetcher.ts'
+import { dirToRead } from './base/bucket-dir.ts'
+import { refreshRun, sourceOfRun } from './ledger/source.ts'
 import { callerProject } from './reader/artifacts/open.ts'
 import { Artifacts } from './reader/artifacts/reader.ts'
 import { lookAt, type ShownStatus } from './reader/live-status.ts'
@@ -32,6 +33,7 @@ import { stepsOfOptions } from './query/tables/step-options.ts'
 import { withRunColumn } from './reader/core-run-column.ts'
 import { pointTables, rowTables, textTables } from './query/tables/tables.ts'
 import type { TextRecord } from './query/streams/texts.ts'
+import { withBucketNumbers } from './reader/version-numbers.ts'
 import { matrixOf } from './record/confusion.ts'
 import { uniqueNames } from './record/role-names.ts'
 import type { Finding, Goodput } from './record/diagnosis.ts'
@@ -203,7 +205,7 @@ export function artifacts(options: ArtifactsOptions = {}): Artifacts {
 
 function dirOf({ dir }: ReadOptions): string {
   const { env } = process
-  return findSetting('dir', { env, layers: readConfig(env).layers, flags: { dir } }).value
+  return dirToRead(findSetting('dir', { env, layers: readConfig(env).layers, flags: { dir } }).value)
 }
 
 /** A view of a run, returned by `read()` and `runs()`. Every access reads the current state. */
@@ -225,7 +227,7 @@ export class RunReader {
   get status(): ShownStatus {
     const found = { run: this.id, dir: this.dir }
     refreshRun(this.dir)
-    const written = readStatus(this.dir)
+    const written = withBucketNumbers(this.dir, readStatus(this.dir))
     const isWhole = written !== null && written.metricCount <= written.metrics.length
     // A run that has just begun has neither.
     if (isWhole || !hasLedger(this.dir)) return lookAt(found, written)
@@ -302,7 +304,7 @@ export class RunReader {
     const { count = 0, newest = [] } = this.status.assets ?? {}
     const all = count <= ASSETS_SHOWN_MAX ? newest
       : [...eachOf(this.dir, assetsIn)].map(({ n: _n, time: _time, metadata: _metadata, ...one }) => one)
-    fetchMediaOf(this.dir, all)
+    sourceOfRun(this.dir).media(all)
     return all.map((asset) => {
       const path = join(dirname(this.dir), '.assets', asset.sha256 ?? '')
       return { ...asset, path: asset.sha256 !== null && existsSync(path) ? path : null }

@@ -10,9 +10,10 @@
  */
 import type { Storer } from '../artifact/storer.ts'
 import { ARTIFACT_SILENCE_MS } from '../artifact/limits.ts'
+import type { Courier } from './files/courier.ts'
 import { ARTIFACT_LATER_MS } from './limits.ts'
-import type { ArtifactPart, ArtifactSaid } from '../record/artifact.ts'
-import type { InstanceId } from '../record/index.ts'
+import { isContent, type ArtifactPart, type ArtifactSaid } from '../record/artifact.ts'
+import { contentOfAsset, type InstanceId } from '../record/index.ts'
 import type { Feed } from './feed.ts'
 import type { Notes } from './notes.ts'
 
@@ -23,6 +24,7 @@ export interface ArtifactOptions {
   notes: Notes
   /** Null: nothing can be started here. */
   storer: Storer | null
+  courier: Courier
 }
 
 export class Artifacts {
@@ -43,6 +45,14 @@ export class Artifacts {
   found(feed: Feed): void {
     if (feed.origin.role !== 'worker' || feed.isForeign || this.#options.storer === null) return
     feed.onArtifact = (seq, time, said) => this.#take(feed, seq, time, said)
+    feed.onAsset = (asset) => {
+      const content = contentOfAsset(asset)
+      if (isContent(content)) this.#options.courier.add(feed, { ...content, name: asset.name, isList: false })
+    }
+  }
+
+  get isStoring(): boolean {
+    return this.#open.size > 0
   }
 
   /** What is to be told now. */
@@ -80,7 +90,8 @@ export class Artifacts {
     feed.hold(true)
     const { dir, storer } = this.#options
     void storer!.store({ parent: dir, said, rank: origin.rank, at }).then((stored) => {
-      const { node: host, notes } = this.#options
+      const { node: host, notes, courier } = this.#options
+      if ('list' in stored && !read) courier.add(feed, { ...stored.list, name: said.name, isList: true })
       const why = 'error' in stored ? stored.error : stored.unlisted
       if (why) notes.once(`artifact ${said.name} was not ${said.uri ? 'listed' : 'stored'}: ${why}`)
       const part = { of: instance, seq, host, read, snapshot: said.snapshot }

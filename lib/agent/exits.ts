@@ -9,6 +9,7 @@ import { wallMs } from '../base/clock.ts'
 import { printable } from '../base/printable.ts'
 import { ExitMark } from '../journal/exit-mark.ts'
 import { procStart } from '../journal/index.ts'
+import { UploadWait } from '../journal/uploads.ts'
 import { EXIT_REMOTE_POLL_MS, EXIT_REPORT_MS } from './limits.ts'
 import { readJson } from '../lock/index.ts'
 import { artifactReport } from '../record/artifact-report.ts'
@@ -32,6 +33,10 @@ export interface ExitsOptions {
   exitTimeoutMs: number
   /** Whether a rank on this node still logs to any run of the job. */
   isJobLogging: () => boolean
+  /** This agent is still sending the files of its ranks. */
+  isUploading: () => boolean
+  /** See journal/uploads.ts. */
+  uploads: string
 }
 
 interface Waiter {
@@ -46,11 +51,14 @@ interface Waiter {
 export class Exits {
   readonly #options: ExitsOptions
   readonly #waiters = new Set<Waiter>()
+  readonly #uploadWait = new UploadWait(() => {})
   #askedAt = -Infinity
   /** Directory of the last run whose findings a trainer was given to print. */
   #reportedDir = ''
   /** The run has ended while a trainer was exiting, so no further rank is expected. */
   isOver = false
+  /** For the next trainer that is released. */
+  readonly warnings: string[] = []
 
   constructor(options: ExitsOptions) {
     this.#options = options
@@ -83,6 +91,10 @@ export class Exits {
     for (const waiter of this.#waiters) {
       const { mark, origin, isAggregatorLocal } = waiter
       const since = mark.exitingSince
+      if (this.#options.isUploading() && !waiter.hasFailed) {
+        mark.beat(wallMs())
+        continue
+      }
       if (waiter.dir !== dir || this.#isAggregatorGone(waiter)) {
         this.isOver = since !== null
         this.#release(waiter, isAggregatorLocal ? joined(this.#finalReport(waiter)) : '')
@@ -137,9 +149,11 @@ export class Exits {
   }
 
   /** A trainer that reaches its exit timeout hears nothing more, so problems are passed on just before. */
-  #timeoutReport({ mark, dir, isAggregatorLocal }: Waiter): string[] {
+  #timeoutReport({ mark, dir, isAggregatorLocal, hasFailed }: Waiter): string[] {
     const { exitTimeoutMs } = this.#options
-    const leftMs = (mark.exitingSince ?? Infinity) + exitTimeoutMs - wallMs()
+    if (mark.exitingSince === null) return []
+    const extendedMs = hasFailed ? -Infinity : this.#uploadWait.look([this.#options.uploads])
+    const leftMs = Math.max(mark.exitingSince + exitTimeoutMs - wallMs(), extendedMs)
     const isDue = isAggregatorLocal && leftMs < Math.min(EXIT_REPORT_MS, exitTimeoutMs / 4)
     const status = isDue ? readStatus(dir) : null
     const problems = status === null ? []
@@ -153,7 +167,7 @@ export class Exits {
   }
 
   #release(waiter: Waiter, warning: string): void {
-    waiter.mark.release(warning)
+    waiter.mark.release(joined([...this.warnings.splice(0), warning].filter(Boolean)))
     waiter.mark.close()
     this.#waiters.delete(waiter)
   }

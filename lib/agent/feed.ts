@@ -41,6 +41,8 @@ export class Feed implements RecordSink {
   onSources: ((sources: string[]) => void) | null = null
   /** Told of each version that it logs; of one record maybe several times. */
   onArtifact: ((seq: number, time: number, said: ArtifactSaid) => void) | null = null
+  /** Told of each asset; of one record maybe several times. */
+  onAsset: ((asset: Bodies['asset']) => void) | null = null
   /** When the head last took something in (ms, monotonic). */
   progressAt: number
   #acked = 0
@@ -246,6 +248,7 @@ export class Feed implements RecordSink {
       const said = orderOf(JSON.parse(utf8.decode(body)) as Record<string, unknown>)
       if (said !== null) this.onArtifact(seq, time, said)
     }
+    if (kind === Kind.asset) this.onAsset?.(JSON.parse(utf8.decode(body)) as Bodies['asset'])
     if (kind !== Kind.end) return
     const { exit, error } = JSON.parse(utf8.decode(body)) as Bodies['end']
     this.departure = { exit, signal: null, cause: 'end-record', ...(error ? { error } : {}) }

@@ -47,8 +47,9 @@ export class JobAgent {
 
   /** Works until there is nothing left to do here. */
   async work(): Promise<void> {
-    this.#arrivals.look(this.#notes)
-    this.#start(this.#options.meeting, null)
+    const notes = new Notes()
+    this.#arrivals.look(notes)
+    this.#start(this.#options.meeting, null, notes)
     for (const meeting of this.#spooled()) this.#take(meeting)
     this.#arrivals.onWaiting = (meeting) => {
       if (this.#hasRoom() || this.#arrivals.isLogging(meeting)) this.#take(meeting)
@@ -116,13 +117,14 @@ export class JobAgent {
     if (isOurs || office !== null) this.#start(meeting, office)
   }
 
-  #start(meeting: string, office: Election | null): void {
+  #start(meeting: string, office: Election | null, notes = new Notes()): void {
     const run = meeting === this.#options.meeting ? this.#options.run : null
     const options = { ...this.#options, meeting, run, dir: this.#dirOf(meeting) }
     const shift = new Shift(options, this.#arrivals, this.#now, {
+      id: this.#options.meeting,
       isLogging: () => [...this.#shifts.values()].some((one) => one.isLogging),
       progressAt: () => this.#progressAt,
-    })
+    }, notes)
     this.#shifts.set(meeting, shift)
     shift.work().finally(() => {
       office?.release()

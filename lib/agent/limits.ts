@@ -144,3 +144,9 @@ export const PROVENANCE_END_MS = 2000
 export const PROVENANCE_FRESH_MS = 60_000
 /** A larger patch (bytes) is data that was committed by mistake, mostly. */
 export const PATCH_BYTES_MAX = 1024 * 1024
+/** Files go to the aggregator in pieces of this size, with one in flight for each of so many files. */
+export const [FILE_PIECE_BYTES, FILES_AT_ONCE] = [128 * 1024, 8]
+/** A piece without an answer, or an upload that failed, is tried again after this time (ms). */
+export const FILE_RESEND_MS = 2000
+/** Files in one order to the uploading subprocess, and names in one message. */
+export const [UPLOADS_AT_ONCE, FILE_NAMES_SHOWN] = [192, 5]

@@ -11,8 +11,12 @@ import { greatest, least } from '../base/extremes.ts'
 import type { Storer } from '../artifact/storer.ts'
 import { wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
+import { UPLOAD_STALL_MS } from '../base/limits.ts'
 import { markApart, pendingDirs, shmDir, type JournalReader } from '../journal/index.ts'
-import { BEAT_INTERVAL_MS, DRAIN_BUSY_MS, SCAN_INTERVAL_MS } from './limits.ts'
+import { postNotice } from '../journal/notices.ts'
+import { fileNoticesPath, UploadReport, uploadsPath } from '../journal/uploads.ts'
+import { Courier } from './files/courier.ts'
+import { BEAT_INTERVAL_MS, DRAIN_BUSY_MS, SCAN_INTERVAL_MS, FILE_NAMES_SHOWN } from './limits.ts'
 import type { InstanceId, Origin } from '../record/index.ts'
 import type { Welcome } from '../wire/index.ts'
 import { Adopter } from './failover/adopt.ts'
@@ -24,7 +28,7 @@ import { Drain } from './drain.ts'
 import { Exits } from './exits.ts'
 import { Feed } from './feed.ts'
 import { HeadKeeper, type HeadStart } from './failover/head.ts'
-import { Notes } from './notes.ts'
+import type { Notes } from './notes.ts'
 import { Probes } from './probes/probes.ts'
 import { Provenance } from './provenance/provenance.ts'
 import { Seeker } from './discovery/seek.ts'
@@ -59,6 +63,8 @@ export interface AgentOptions {
   spoolCap: number
   overflowCap: number
   exitTimeoutMs: number
+  /** The user has set it, so it also limits uploads. */
+  hasExitTimeout?: boolean
   /** System metrics are sampled this often; 0: never. */
   systemMetricsMs: number
   /** What made the run is found out and kept. */
@@ -81,6 +87,8 @@ export const pendingOf = ({ dir, former }: AgentOptions): string[] =>
 
 /** All runs of the job on this node. */
 interface OtherRuns {
+  /** The rendezvous ID of the first. */
+  id: string
   isLogging: () => boolean
   /** They share an aggregator process, so one that waits for it is not stuck while others complete. */
   progressAt: () => number
@@ -88,7 +96,7 @@ interface OtherRuns {
 
 export class Shift {
   readonly #options: AgentOptions
-  readonly #notes = new Notes()
+  readonly #notes: Notes
   readonly #feeds = new Map<InstanceId, Feed>()
   readonly #deaths = new Deaths()
   readonly #arrivals: Arrivals
@@ -99,6 +107,7 @@ export class Shift {
   readonly #system: SystemMetrics
   readonly #provenance: Provenance
   readonly #artifacts: Artifacts
+  readonly #courier: Courier
   readonly #seeker: Seeker
   readonly #exits: Exits
   readonly #now: () => number
@@ -115,14 +124,16 @@ export class Shift {
   #progressAt: number
   #termAt: number | null = null
   #isCommandOver = false
+  #isSupervised = false
+  readonly #warned = new Set<string>()
   /** Begins the next round at once. */
   #wake = (): void => {}
 
-  constructor(options: AgentOptions, arrivals: Arrivals, now: () => number, job: OtherRuns) {
+  constructor(options: AgentOptions, arrivals: Arrivals, now: () => number, job: OtherRuns, notes: Notes) {
     const { meeting, run, dir, env, lockDir, node, secretFile } = options
     const { spoolCap, overflowCap, systemMetricsMs } = options
     const feeds = this.#feeds
-    const notes = this.#notes
+    this.#notes = notes
     this.#options = options
     this.#now = now
     this.#job = job
@@ -140,18 +151,23 @@ export class Shift {
       isOn: options.provenance, notes, isOurs: (origin) => this.#system.isOurs(origin),
       stateOf: (instance) => this.#uplink.core.stateOf(instance),
     })
-    this.#artifacts = new Artifacts({ dir, node, notes, storer: options.storer ?? null })
+    const [storer, uploads] = [options.storer ?? null, uploadsPath(shmDir(env), job.id)]
+    const courier = this.#courier = new Courier({
+      dir, storer, uplink: () => this.#uplink, warn: (line) => this.#warn(line),
+      report: new UploadReport(uploads, `agent-${meeting}`, options.hasExitTimeout !== true),
+    })
+    this.#artifacts = new Artifacts({ dir, node, notes, storer, courier })
     this.#seeker = new Seeker({ meeting, dir, lockDir, node, secretFile, notes })
     const seeker = this.#seeker
     this.#uplink = new Uplink({
-      meeting, get run() { return seeker.joins ?? run }, seeker, feeds, notes, probes,
+      meeting, get run() { return seeker.joins ?? run }, seeker, feeds, notes, probes, courier,
       welcomed: (body) => this.#welcomed(body),
       done: (feed) => this.#remove(feed),
       freed: () => this.#drain.resume(this.#now()),
     })
     this.#exits = new Exits({
       feeds, uplink: this.#uplink, seeker: this.#seeker, exitTimeoutMs: options.exitTimeoutMs,
-      isJobLogging: job.isLogging,
+      isJobLogging: job.isLogging, isUploading: () => courier.isBusy, uploads,
     })
     const adopter = new Adopter({ meeting, dir, node })
     const start = (how: HeadStart): void => {
@@ -170,6 +186,20 @@ export class Shift {
   #isAwaited(feed: Feed, now: number): boolean {
     if (feed.origin.role !== 'worker' || this.#termAt !== null) return false
     return this.#provenance.isAwaited(now, this.#system.isHeard) || this.#artifacts.isAwaited(feed, now)
+      || this.#courier.isAwaited(feed, now)
+  }
+
+  /** The supervisor prints it, or else the next rank that exits. */
+  #warn(line: string): void {
+    if (this.#warned.has(line) || this.#warned.size >= FILE_NAMES_SHOWN) return
+    this.#notes.say(line)
+    const order = wallMs() * FILE_NAMES_SHOWN + this.#warned.add(line).size
+    try {
+      if (!this.#isSupervised) this.#exits.warnings.push(line)
+      else postNotice(fileNoticesPath(shmDir(this.#options.env), this.#job.id), order, { id: line, line })
+    } catch {
+      // Shared memory is full. The log has it.
+    }
   }
 
   /** Whether a rank on this node has this run open. */
@@ -242,8 +272,11 @@ export class Shift {
     if (this.#termAt !== null) this.#drain.saveAll(now)
     if (this.#drain.isDue(now) || this.#isHurried()) this.#drain.pump(now)
     this.#drain.relieve(now)
+    const isLogging = this.#owned().some((one) => one.origin.role === 'worker' && !one.dead && !one.departure)
+    this.#courier.tick(now, isLogging, this.#artifacts.isStoring)
     this.#answerExits(now)
-    const verdict = this.#verdict(now)
+    const mayUpload = now - (this.#termAt ?? now) < UPLOAD_STALL_MS
+    const verdict = this.#courier.isBusy && mayUpload ? 'stay' : this.#verdict(now)
     if (verdict !== 'stay') this.#leave(now)
     return verdict
   }
@@ -295,6 +328,7 @@ export class Shift {
     const named = { ...origin, run }
     const feed = new Feed(named, reader, this.#spool.shelf(named), now, origin.node !== this.#options.node)
     this.#feeds.set(feed.instance, feed)
+    this.#isSupervised ||= origin.role === 'supervisor'
     this.#deaths.watch(origin)
     this.#head.seen(origin)
     this.#system.seen(origin, now)
@@ -355,6 +389,7 @@ export class Shift {
     this.#orphanedSince = feeds.every((feed) => feed.dead) ? this.#orphanedSince ?? now : null
     const progressAt = [this.#seeker.replayAt, this.#job.progressAt(), ...feeds.map((one) => one.progressAt)]
     this.#progressAt = greatest(progressAt, Math.max(this.#progressAt, this.#artifacts.progressAt))
+    if (this.#courier.progressAt > this.#progressAt) this.#progressAt = this.#courier.progressAt
     return mayLeave({
       // In a job of several nodes, others may still need our signpost.
       isAllOver: (this.#isCommandOver || this.#exits.isOver) && this.#feeds.size + this.#exits.count === 0
@@ -441,6 +476,7 @@ export class Shift {
   }
 
   #close(): void {
+    this.#courier.close()
     this.#exits.close()
     this.#system.close()
     this.#uplink.close()

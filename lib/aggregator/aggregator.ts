@@ -1,5 +1,6 @@
 import { existsSync, rmSync } from 'node:fs'
 import { hostname } from 'node:os'
+import { isGuestDir } from '../base/bucket-dir.ts'
 import { restsOf } from '../base/cadence.ts'
 import type { Backend } from '../backend/index.ts'
 import { logPath } from '../ledger/run-paths.ts'
@@ -11,9 +12,10 @@ import { messageOf } from '../base/errors.ts'
 import { setSegmentsAside } from '../indexer/staging.ts'
 import { procStart } from '../journal/index.ts'
 import { fullDiskIn } from '../ledger/full-disk.ts'
-import { isNetwork, type Ledger } from '../ledger/index.ts'
+import { isNetwork, type Entry, type Ledger } from '../ledger/index.ts'
 import { END_POLL_MS } from '../delivery/limits.ts'
 import { ACK_LINGER_MS } from '../session/limits.ts'
+import { admitGuests } from './guests.ts'
 import {
   MEMBER_SILENT_MS, REQUESTS_POLL_MS, SEAL_SOON_RECORDS, SNAPSHOT_INTERVAL_MS, SNAPSHOT_PART_MAX,
   SNAPSHOT_REST_MS_MAX, TICK_IDLE_MS, TICK_REST_MS,
@@ -37,11 +39,13 @@ import { Displacement } from './displaced.ts'
 import { Intake } from './intake.ts'
 import { KeyGuard } from './key-guard.ts'
 import { listen, showToOthers, type Ears } from './listen.ts'
+import { NodeFiles } from './node-files.ts'
 import { createRun, isFenced, takeFence, type Fence, type Loaded, type Served } from './open.ts'
 import type { AggregatorOptions } from './options.ts'
-import { Parts } from './parts.ts'
+import { Parts, reportOf } from './parts.ts'
 import { ReplayReporter, restore, type Restored } from './replay.ts'
 import { StatusWriter } from './status-writer.ts'
+import { rewriteLostFiles } from './storage.ts'
 
 const DERIVED_NOTES = new Set<string | null>(['outbox', 'summary', 'cut'])
 
@@ -138,6 +142,7 @@ export class Aggregator {
     this.statusWriter = new StatusWriter({
       state, backends: this.backends, clock: this.clock, context: () => this.statusContext(),
       shown: (status) => won.uploader?.withBacklog(status) ?? status,
+      describe: (status) => this.parts.versions.describe(status),
       health: (now) => this.parts.diagnosis?.health(now) ?? state.health(now),
     })
     this.runEvents = new RunEvents({
@@ -163,7 +168,7 @@ export class Aggregator {
     const { uploader, ledger } = this.won
     if (!isOver) {
       await uploader?.verify()
-      await this.session.claim(key ?? usual.key)
+      await this.session.claim(isGuestDir(this.won.dir) ? null : key ?? usual.key)
       if (ledger !== null) await uploader?.take(ledger)
     }
     if (isOver || !this.openDirectory()) {
@@ -174,12 +179,19 @@ export class Aggregator {
     await this.listen()
     await this.session.start()
     this.announce()
-    uploader?.follow({
+    await uploader?.follow({
       ledger: this.ledger, status: () => this.statusWriter.current(), changed: () => this.noticed(),
-      report: this.diary,
+      report: this.diary, admit: (entries) => this.admitGuests(entries),
     })
     if (!this.options.closing) this.outboxes.preflight(this.session.last.project)
     return this.untilOver()
+  }
+
+  /** Only beside this job's own processes: guests alone would look like a job that has ended. */
+  private admitGuests(entries: readonly Entry[]): boolean {
+    const { state, session, options, committer } = this
+    const isOpen = !session.closing && (options.closing || state.roster.someoneLives(this.openedAt))
+    return isOpen && admitGuests(state, committer, entries, this.clock())
   }
 
   /** False: another aggregator works in this run directory. */
@@ -205,15 +217,21 @@ export class Aggregator {
       this.ledger, applied, (fault) => this.faulted(fault), (why) => this.leave(why))
     this.committer.isPaced = isNetwork(dir) && !this.options.closing
     const { state, clock, diary: report, committer, session } = this
+    const [{ uploader }, files] = [this.won, new NodeFiles(dir, reportOf(this.options, meeting, 'nodes'))]
+    if (uploader !== null && ledger === null) this.ledger.setMeta('numberedBy', uploader.store.url)
+    if (uploader !== null) rewriteLostFiles(state, committer, this.openedAt)
     this.outboxes = new Outboxes(this.backends, {
+      isOnItsWay: (asset) => files.isOnItsWay(asset),
+      expectsFiles: () => files.isBusy || uploader?.numbers.isBusy === true,
       ledger: this.ledger, state, report, closing: this.options.closing, barrier: () => committer.settled(),
-      writeStatus: () => this.writeStatus(true), held: this.guard.held, noticed: () => this.noticed(),
+      // Whoever reads that the run has ended stops waiting, so that comes after the last upload.
+      writeStatus: () => session.state !== 'ended' && this.writeStatus(true),
+      held: this.guard.held, noticed: () => this.noticed(),
       commit: (body, done) => committer.push({ type: 'note', kind: 'outbox', body, at: clock() }, done),
     })
     this.parts = new Parts(this.options, {
       run, dir, meeting, term: fence.term, state, clock, report, committer, session,
-      deliveryNotices: () => [...this.outboxes.notices, ...this.won.uploader?.notices ?? []],
-      uploader: this.won.uploader, status: () => this.statusWriter.current(),
+      outboxes: this.outboxes, files, uploader, status: () => this.statusWriter.current(),
     })
     if (aside !== null) {
       report(`moved the unreadable ledger to ${aside.file}: ${aside.why}; starting a new ledger`)
@@ -260,7 +278,7 @@ export class Aggregator {
     this.intake = new Intake({
       run, dir, meeting, term, apart, ledger: this.ledger.id, startedAt: this.startedAt,
       key: () => session.last.key, state: () => session.state, forking: this.parts.forking,
-      diagnosis: this.parts.diagnosis,
+      diagnosis: this.parts.diagnosis, files: this.parts.files,
       open: () => session.state === 'live' || session.state === 'refused',
       tell: (time) => this.told?.tell(time), requestEnd: (endAfter) => this.requestEnd(endAfter),
     }, this.state, this.committer, this.diary)
@@ -326,7 +344,7 @@ export class Aggregator {
 
   private applied(...entry: Parameters<State['apply']>): void {
     this.state.apply(...entry)
-    this.parts.applied(...entry)
+    this.parts?.applied(...entry)
     this.statusWriter.changed()
     const kind = entry[0].type === 'note' ? entry[0].kind : null
     if (entry[0].type === 'batch') this.recordsSinceTick += entry[0].lastSeq - entry[0].firstSeq + 1
@@ -382,7 +400,8 @@ export class Aggregator {
     const lingersMs = Math.min(this.wide ? Infinity : END_POLL_MS, this.lastChange + ACK_LINGER_MS - now)
     if (facts !== null && lingersMs > 0 && this.told === null) this.pulse?.within(lingersMs)
     // The last status is written by `close`, unless a full disk or lock servers may hold that up.
-    if (this.session.state !== 'ended' || !isWhole || this.won.lockServers !== null) writeStatus()
+    const mayBeHeld = this.won.uploader ? this.fault !== '' : !isWhole || this.won.lockServers !== null
+    if (this.session.state !== 'ended' || mayBeHeld) writeStatus()
   }
 
   private decide(now: number): void {

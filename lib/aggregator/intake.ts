@@ -24,6 +24,7 @@ import { Agents } from './core-agents.ts'
 import { Apart } from './core-apart.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import type { Forking } from './forking.ts'
+import type { NodeFiles } from './node-files.ts'
 
 /** What the intake needs to know of the run it serves. */
 export interface Served {
@@ -51,6 +52,7 @@ export interface Served {
   forking?: Forking | undefined
   /** Absent if diagnosis is turned off. */
   diagnosis?: Diagnosis | undefined
+  files?: NodeFiles
   /** A trainer waits at its exit for the end of the run. */
   requestEnd?: (endAfter: EndRequest) => void
 }
@@ -109,12 +111,15 @@ export class Intake {
       return reply('REFUSE', { code: 'PROTOCOL', message, remedy: 'send HELLO again' })
     }
     if (frame.type === 'BATCH') this.batch(frame.body, now, reply)
+    else if (frame.type === 'FILE') void this.served.files?.take(frame.body).then((got) => reply('FILE', got))
     else if (frame.type !== 'BEAT' && this.served.forking?.isCopying === true) {
       this.served.forking.hold(SMALL_FRAME_BYTES, () => this.dispatch(frame, now, reply))
     } else if (frame.type === 'SKIP') this.skip(frame.body, now, reply)
     else if (frame.type === 'END') this.end(frame.body, now, reply)
     else if (frame.type === 'BEAT' && 'instances' in frame.body) {
-      const { instances, agent, offset, denied, sentAt, time, endAfter, probes } = frame.body
+      const { instances, agent, offset, denied, sentAt, time, endAfter, probes, versions } = frame.body
+      if (agent !== undefined) this.served.files?.heard(agent, frame.body.uploading)
+      const news = versions === undefined ? undefined : this.served.files?.newsSince(versions)
       if (time !== undefined) this.served.tell?.(time)
       // A relay speaks for whom it has seen until it sees his end.
       this.state.heard(instances, time === undefined ? now : Infinity, sentAt)
@@ -129,7 +134,7 @@ export class Intake {
         .filter((instance) => this.state.roster.get(instance)?.state === 'rank-conflict')
       const rejected = conflicts.length === 0 ? {} : { conflicts }
       const replies = probes && this.served.diagnosis?.observe(probes, now, offset ?? 0)
-      const probed = replies === undefined ? {} : { probes: replies }
+      const probed = { ...replies && { probes: replies }, ...news && { versions: news } }
       reply('BEAT', { sentAt, now, state: this.served.state(), ...open, ...rejected, ...probed })
     }
   }
@@ -216,7 +221,7 @@ export class Intake {
       now,
       startedAt: served.startedAt,
       ...served.apart === true ? { apart: true as const } : {},
-      credit: CREDIT_BYTES,
+      credit: CREDIT_BYTES, ...served.files && { takesFiles: true },
       instances: hello.instances.map(({ origin: { instance } }) =>
         this.state.roster.get(instance) !== undefined && !refused.has(instance)
           ? { instance, acked: this.state.acked(instance), accepted: true }

@@ -76,3 +76,9 @@ export const DIAGNOSIS_PART_MAX = 0.1
 export const STACKS_WAIT_MS = 6000
 /** The aggregator checks this often (ms) that its run directory is still there. */
 export const DISPLACED_MS = 1000
+/** In a bucket, building and uploading the tables each get this time (ms), even after the timeout. */
+export const TABLES_MS = 5000
+/** While files are uploaded, their local copies are trimmed this often (ms). */
+export const CACHE_TRIM_MS = 60_000
+/** A message names so many of the files that are not uploaded. */
+export const UPLOADS_NAMED_MAX = 8

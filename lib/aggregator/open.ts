@@ -4,10 +4,10 @@ import { join } from 'node:path'
 import { keysOf, loadDrivers, readChosen, writeChosen, type Drivers } from '../backend/index.ts'
 import { createRunDirectory, readEndpoint, readStatus } from '../backend/local.ts'
 import { ledgerPath } from '../ledger/run-paths.ts'
-import { isBucketRun } from '../base/bucket-dir.ts'
+import { isBucketRun, isBucketDir, isGuestDir } from '../base/bucket-dir.ts'
 import { refuseBucketMount } from '../base/bucket-mounts.ts'
 import { wallMs } from '../base/clock.ts'
-import type { Uploader } from '../bucket/index.ts'
+import type { Keeper } from '../bucket/index.ts'
 import type { Keys } from '../config/keys.ts'
 import { isBucketView } from '../ledger/bucket-head.ts'
 import { openLedger, type Ledger } from '../ledger/index.ts'
@@ -162,17 +162,19 @@ export interface Loaded { keys: Keys; drivers: Drivers; names: string[] }
 
 /** The code of its backends and what they log in with: of those that it began with, and of new ones. */
 export async function loadFor({ backends, keys }: AggregatorOptions, { ledger, dir }: Won): Promise<Loaded> {
-  const names = [...Object.keys(readChosen(ledger?.meta() ?? {})), ...backends]
+  const names = [...Object.keys(readChosen(ledger?.meta() ?? {})), ...isGuestDir(dir) ? [] : backends]
   if (isBucketRun(dir)) names.push('bucket')
   return { names, keys: await keys(keysOf(names)), drivers: await loadDrivers(names) }
 }
 
 /** With what else guards its key, and with the uploader of a run in a bucket. */
-export interface Served extends Won { lockServers: Etcd | null; uploader: Uploader | null }
+export interface Served extends Won { lockServers: Etcd | null; uploader: Keeper | null }
 
 export async function winServed(options: AggregatorOptions): Promise<Served | null> {
-  const { runDir, run, parent, adopt, supervised } = options
-  const named = runDir ?? (run === null ? null : join(parent, run))
+  const { runDir, run, parent, adopt, supervised, closing, meeting, lockDir } = options
+  const known = isBucketDir(parent) && meeting !== null
+    ? readMeeting(lockDir, meeting) ?? halfMade(lockDir, meeting) : null
+  const named = runDir ?? (run === null ? null : known?.run === run ? known.dir : join(parent, run))
   if (named !== null && !adopt && isBucketView(named)) {
     await (await import('../bucket/index.ts')).restoreLedger(named)
   }
@@ -181,7 +183,8 @@ export async function winServed(options: AggregatorOptions): Promise<Served | nu
   const bucket = isBucketRun(won.dir) ? await import('../bucket/index.ts') : null
   return {
     ...won, lockServers: await options.lockServers(won.ledger?.meta()['lockServers'] ?? ''),
-    uploader: bucket && new bucket.Uploader(won.dir, supervised),
+    uploader: bucket && (isGuestDir(won.dir) ? new bucket.Guest(won.run, won.dir)
+      : new bucket.Uploader(won.dir, supervised, closing)),
   }
 }
 

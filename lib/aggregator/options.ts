@@ -73,6 +73,8 @@ export interface AggregatorOptions {
   remarks: readonly string[]
   /** How long the end may wait for backends. */
   endMs: number
+  /** The user has set the exit timeout, so it also limits uploads to the run's bucket. */
+  hasExitTimeout?: boolean
   /** Setting: path of the run secret; null: made in the run directory. */
   secretFile: string | null
   /** Called when the run is created, not when it is continued. May throw. */

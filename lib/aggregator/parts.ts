@@ -1,9 +1,10 @@
 /** Creates the optional parts of an aggregator, and passes its events to all of them. */
+import { isGuestDir } from '../base/bucket-dir.ts'
 import { monotonicMs } from '../base/clock.ts'
 import { printable } from '../base/printable.ts'
-import type { Uploader } from '../bucket/index.ts'
 import { IndexSchedule } from '../indexer/schedule.ts'
 import { noticesPath, type Notice } from '../journal/notices.ts'
+import { UploadReport, uploadsPath } from '../journal/uploads.ts'
 import type { Entry } from '../ledger/index.ts'
 import { gapsOf } from '../query/status/gaps.ts'
 import { findingsOf } from '../query/status/status.ts'
@@ -14,18 +15,12 @@ import { Diagnosis } from './diagnosis.ts'
 import { Forking } from './forking.ts'
 import { rewinder, summarizer, type LedgerTask } from './ledger-tasks.ts'
 import { differentNames, overruledMetadata, redactions } from './metadata-notices.ts'
+import type { NodeFiles } from './node-files.ts'
 import type { AggregatorOptions } from './options.ts'
 import type { Part } from './part.ts'
-import { Versions, type VersionsOptions } from './versions.ts'
-
-export interface PartsContext extends Omit<VersionsOptions, 'endMs'> {
-  meeting: string
-  term: number
-  /** The backends' problems. */
-  deliveryNotices: () => readonly Notice[]
-  uploader: Uploader | null
-  status: () => RunStatus
-}
+import type { PartsContext } from './parts-context.ts'
+import { Storage } from './storage.ts'
+import { Versions } from './versions.ts'
 
 export class Parts {
   // The parts that the intake or the status also use directly.
@@ -33,6 +28,7 @@ export class Parts {
   readonly diagnosis: Diagnosis | undefined
   readonly rewinder: LedgerTask
   readonly versions: Versions
+  readonly files: NodeFiles
   /** IDs of the findings and notices that a trainer has to print at exit. */
   findingsAtExit: string[] = []
   readonly #context: PartsContext
@@ -44,12 +40,17 @@ export class Parts {
     const { diagnosis = true, onHang = 'report', endMs } = options
     const history: Notice[] = []
     this.#context = context
+    this.files = context.files
     this.versions = new Versions({ ...context, endMs })
     this.rewinder = rewinder(context, history)
     // A relay's copy of a run gets a fork's history from the topic.
     if (options.time == null)
       this.forking = new Forking({ run, dir, state, clock }, committer, report, history)
     if (diagnosis) this.diagnosis = new Diagnosis({ ...context, onHang })
+    const { afterEnd: lastPass, ...index } = isGuestDir(dir)
+      ? { afterEnd: async () => {} }
+      : indexing(options, context)
+    context.files.onStored = () => this.versions.retry()
     this.#all = [
       // Rewinds are resolved before the last rows close, which is earlier than `finish`.
       { tick: (isEnding) => this.rewinder.tick(isEnding), close: () => this.rewinder.close() },
@@ -61,18 +62,18 @@ export class Parts {
       redactions(),
       summarizer(context),
       this.versions,
-      // The bucket gets the end of the run before the last pass of the indexer, and its files after it.
+      context.files,
+      index,
       uploader
-        ? { applied: (...entry) => uploader.applied(...entry), afterEnd: (ms) => uploader.flush(ms) }
-        : {},
-      indexing(options, context),
-      uploader ? { afterEnd: (ms) => uploader.finish(ms) } : {},
+        ? new Storage(options, context, uploader, reportOf(options, context.meeting, 'run'), lastPass)
+        : { afterEnd: lastPass },
       this.#announcing(options),
     ]
   }
 
   get notices(): Notice[] {
-    return [...this.#context.deliveryNotices(), ...this.#all.flatMap(({ notices = [] }) => notices)]
+    const { outboxes, uploader } = this.#context
+    return [outboxes, uploader, ...this.#all].flatMap((one) => one?.notices ?? [])
   }
 
   /** Prints a notice that no status will have. */
@@ -82,7 +83,8 @@ export class Parts {
 
   /** Prints the backends' problems without waiting for the next status. */
   announceDelivery(): void {
-    this.#announcer?.tell(this.#context.deliveryNotices(), this.#context.clock())
+    const { outboxes, uploader, clock } = this.#context
+    this.#announcer?.tell([...outboxes.notices, ...(uploader?.notices ?? [])], clock())
   }
 
   applied(entry: Entry, batch?: Batch): void {
@@ -121,13 +123,20 @@ export class Parts {
   #announcing({ shmDir, closing, supervised }: AggregatorOptions): Part {
     if (shmDir === undefined || closing) return {}
     const { meeting, state, clock } = this.#context
+    const known: string[] = []
     this.#announcer = new Announcer(noticesPath(shmDir, meeting), findingsOf(state))
     return {
       statusWritten: ({ findings = [], notices = [] }) => {
         this.#announcer?.look(findings, clock())
         this.#announcer?.tell(notices, clock())
       },
+      afterEnd: () => {
+        const late = this.notices.map(({ id }) => id).filter((id) => !known.includes(id))
+        if (!supervised) this.findingsAtExit.push(...late)
+        return Promise.resolve()
+      },
       beforeEnd: () => {
+        known.push(...this.notices.map(({ id }) => id))
         const left = this.#announcer?.close(findingsOf(state), this.notices) ?? []
         this.#announcer = undefined
         // A supervisor finds out by itself what is left to print.
@@ -135,6 +144,16 @@ export class Parts {
       },
     }
   }
+}
+
+/** Null if no process of a job waits for this aggregator. */
+export function reportOf(
+  { shmDir, closing, job, hasExitTimeout }: AggregatorOptions,
+  meeting: string,
+  name: string,
+): UploadReport | null {
+  if (shmDir === undefined || closing) return null
+  return new UploadReport(uploadsPath(shmDir, job ?? meeting), `${name}-${meeting}`, hasExitTimeout !== true)
 }
 
 function newGaps({ state }: PartsContext): Part {
@@ -148,9 +167,18 @@ function newGaps({ state }: PartsContext): Part {
   }
 }
 
-function indexing({ closing }: AggregatorOptions, context: PartsContext): Part {
-  const { committer, state, term, report, status } = context
-  const schedule = new IndexSchedule({ ledger: committer.ledger, pos: state.pos, term, report })
+function indexing(
+  { closing }: AggregatorOptions,
+  context: PartsContext,
+): Omit<Part, 'afterEnd'> & { afterEnd: (ms: number) => Promise<void> } {
+  const { committer, state, term, report, status, uploader } = context
+  const schedule = new IndexSchedule({
+    ledger: committer.ledger,
+    pos: state.pos,
+    term,
+    report,
+    isShared: uploader !== null,
+  })
   return {
     applied: (entry) => schedule.appended(entry),
     tick: () => {

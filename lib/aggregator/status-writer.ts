@@ -8,6 +8,8 @@ import { NODE_LOST_MS } from '../session/limits.ts'
 import type { State } from '../state/index.ts'
 
 export interface StatusWriterOptions {
+  /** Adds what the state does not know. */
+  describe: (status: RunStatus) => RunStatus
   state: State
   /** All of them, `local` too: that one writes `status.json`. */
   backends: readonly Backend[]
@@ -72,10 +74,10 @@ export class StatusWriter {
   current(): RunStatus {
     const { state, clock, context } = this.options
     const now = clock()
-    return {
+    return this.options.describe({
       ...statusOf(state, { ...context(), health: this.health }, now),
       ...jobsOf(state), ...unheardOf(state, now),
-    }
+    })
   }
 
   write(): RunStatus {

@@ -18,6 +18,9 @@ import { isBucketRun } from '../base/bucket-dir.ts'
 import { monotonicMs, sleep } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { ARTIFACT_SILENCE_MS, ARTIFACT_WAIT_MS } from '../artifact/limits.ts'
+import type { Keeper } from '../bucket/index.ts'
+import { END_POLL_MS } from '../delivery/limits.ts'
+import type { RunStatus } from '../record/run-status.ts'
 import { ARTIFACT_LEASE_MS, ARTIFACT_RETRY_MS } from './limits.ts'
 import { NotFetched, whenFetched } from '../ledger/fetcher.ts'
 import { isUri, type CommittedVersion, type PartFile } from '../record/artifact.ts'
@@ -40,6 +43,7 @@ export interface VersionsOptions {
   report: (line: string) => void
   committer: Committer
   session: Session
+  uploader: Keeper | null
   /** The exit timeout, ms. */
   endMs: number
 }
@@ -47,6 +51,7 @@ export interface VersionsOptions {
 export class Versions implements Part {
   readonly #options: VersionsOptions
   readonly #parent: string
+  readonly #numberedBy: string | undefined
   readonly #snapshots: SnapshotCleaner
   readonly #metrics: VersionMetrics
   /** Set when a stored part turned out to be unusable, which makes its version due again. */
@@ -65,6 +70,7 @@ export class Versions implements Part {
   constructor(options: VersionsOptions) {
     this.#options = options
     this.#parent = dirname(options.dir)
+    this.#numberedBy = options.committer.ledger.meta()['numberedBy']
     this.#snapshots = new SnapshotCleaner(this.#parent, options.state.artifacts)
     this.#metrics = new VersionMetrics(options.run, options.committer.ledger, options.state)
   }
@@ -91,10 +97,13 @@ export class Versions implements Part {
     if (left.length > 0) await this.#storeAll(left, endMs)
     await committer.settled()
     await this.#prefetch()
+    while (!this.#isCurrent(state.artifacts.due(true))) await sleep(END_POLL_MS)
     this.#hasRejected = false
     this.#commitAll(true)
     await committer.settled()
     if (this.#hasRejected) this.#commitAll(true)
+    const [numbers, until] = [this.#options.uploader?.numbers, monotonicMs() + endMs / 4]
+    while (numbers?.isBusy === true && numbers.fault === '' && monotonicMs() < until) await sleep(END_POLL_MS)
     await committer.settled()
     for (; this.#metrics.isStale() && this.#updateMetrics(); await sleep(0)) this.signs++
     this.#snapshots.finish()
@@ -102,6 +111,25 @@ export class Versions implements Part {
 
   close(): void {
     this.#registry?.close()
+  }
+
+  /** A file has arrived, which may be a list that a version waits for. */
+  retry(): void {
+    for (const [what, at] of this.#tryAt) if (at < Infinity) this.#tryAt.delete(what)
+  }
+
+  /** The status with what only the bucket's side knows of its versions. */
+  describe(status: RunStatus): RunStatus {
+    const { uploader } = this.#options
+    if (uploader === null || status.artifacts === undefined) return status
+    const unnumbered = uploader.numbers.overdue(status.state === 'ended')
+    const more = { numberedBy: this.#numberedBy, ...unnumbered.length > 0 && { unnumbered } }
+    return { ...status, artifacts: { ...status.artifacts, ...more } }
+  }
+
+  #isCurrent(all: readonly DueVersion[]): boolean {
+    const { uploader, session } = this.#options
+    return !all.map(({ name }) => uploader?.numbers.isCurrent(name, session.last.project)).includes(false)
   }
 
   /** A failure is reported by the commit that follows. */
@@ -144,10 +172,14 @@ export class Versions implements Part {
     for (const due of this.#options.state.artifacts.due(isLast)) {
       const what = `${due.key} ${due.sign} ${JSON.stringify(due.aliases)}`
       if (!isLast && now < (this.#tryAt.get(what) ?? -Infinity)) continue
+      if (!isLast && !this.#isCurrent([due])) return
       this.#guarded(`cannot commit the version of ${due.name}`, () => {
         const version = this.#commit(due, isLast)
         this.#tryAt.set(what, version === null ? now + ARTIFACT_RETRY_MS : Infinity)
-        if (version !== null) this.#note('version', version)
+        if (version === null) return
+        const [{ uploader }, done] = [this.#options, (one: CommittedVersion) => this.#note('version', one)]
+        if (uploader === null) done(version)
+        else uploader.numbers.add(version, done)
       })
       if (!isLast || this.#fault === '') continue
       for (const { part: { of, seq, host } } of due.parts) {
@@ -191,7 +223,7 @@ export class Versions implements Part {
   }
 
   /** Null: its files are on other nodes, and more may come. */
-  #commit(due: DueVersion, isLast: boolean): CommittedVersion | null {
+  #commit(due: DueVersion, isLast: boolean): CommittedVersion & { digest: string } | null {
     const { run, session: { last: { project, key: experiment } }, state } = this.#options
     const { key, sign, lists, name, type, step, call, repeat, aliases, metadata, at } = due
     const found = due.parts.map(({ rank, part }) =>
@@ -234,8 +266,9 @@ export class Versions implements Part {
   #filesOf(rank: number, list: Content, host: string): ArtifactFile[] | null {
     if (!isThere(this.#parent, list)) return null
     const files = JSON.parse(readFileSync(contentPath(this.#parent, list), 'utf8')) as PartFile[]
-    const isWhole = host === hostname() || files.every(({ size, sha256, uri }) =>
-      uri !== undefined || isThere(this.#parent, { size: size!, sha256: sha256! }))
+    // With a bucket, each node uploads its own files.
+    const isWhole = host === hostname() || this.#options.uploader !== null || files.every(
+      ({ size, sha256, uri }) => uri !== undefined || isThere(this.#parent, { size: size!, sha256: sha256! }))
     return isWhole ? files.map((file) => ({ ...file, rank })) : null
   }
 }

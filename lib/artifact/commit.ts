@@ -12,7 +12,7 @@ import { filesIn, storeManifest } from './manifests.ts'
 import type { RegistryFile } from './registry-file.ts'
 import { Reach } from './reach.ts'
 import type { NewVersion, Version } from './types.ts'
-import { latestOf, versionById } from './version-rows.ts'
+import { latestOf, nextNumber, versionById } from './version-rows.ts'
 
 interface Said extends NewVersion {
   files: ArtifactFile[]
@@ -72,7 +72,7 @@ function addTo(file: RegistryFile, id: number, said: Said): number | null {
 
 function insert(file: RegistryFile, said: Said): number {
   const { name, type, files, content, run, project, key, step, at, metrics, metadata, missing, used } = said
-  const version = 1 + (file.number('SELECT max(version) FROM versions WHERE name = ?', name) ?? 0)
+  const version = nextNumber(file, name)
   const manifest = storeManifest(file.parent, files, factsOf(said))
   file.run('INSERT INTO versions VALUES (NULL, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, NULL)',
     name, version, type, JSON.stringify(manifest), content, files.length, bytesOf(files), run, project, key,

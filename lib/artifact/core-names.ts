@@ -10,6 +10,18 @@ import { ARTIFACT_NAME_CHARS_MAX } from './limits.ts'
 /** The alias that nobody gives: the newest complete version has it. */
 export const LATEST = 'latest'
 
+/** Until its bucket has given it a number, a version has one above this, which is never shown. */
+export const UNNUMBERED = 2 ** 40
+
+export const digestReference = (name: string, digest: string): string => `${name}@sha256:${digest}`
+
+/** Undefined unless it is a digest reference. */
+export const digestIn = (reference: string): string | undefined =>
+  /^[^:@]+@sha256:([0-9a-f]{64})$/.exec(reference)?.[1]
+
+export const referenceOf = (one: { name: string; version: number; digest: string }): string =>
+  one.version > UNNUMBERED ? digestReference(one.name, one.digest) : `${one.name}:${one.version}`
+
 const NUMBER = /^v?([1-9]\d{0,14})$/
 
 /** Why an artifact cannot have this name; null: it can. */

@@ -9,9 +9,8 @@
  * In: a path or bytes. Out: size and digest; later the bytes, checked against them.
  * Invariants: equal bytes are stored once, whoever logs them; what has its final name is whole and durable; a
  * file that changes while it is read is an error.
- * Bytes cross no network here: what a node without a shared directory has stored stays there, and counts as
- * pending at the head until `.assets` is copied. Only gc.ts removes anything:
- * other runs may have the same bytes.
+ * Bytes cross no network here; agent/files/ brings those of other nodes. Only gc.ts and a bucket's cache
+ * remove anything: other runs may have the same bytes.
  */
 import { createHash } from 'node:crypto'
 import {

@@ -8,6 +8,7 @@
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { isBucketDir } from '../base/bucket-dir.ts'
 import { monotonicMs, sleepSync } from '../base/clock.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { whyNoLocks, noLocksIn } from '../ledger/lockdb.ts'
@@ -74,11 +75,14 @@ export class RegistryFile {
   readonly parent: string
   readonly path: string
   readonly db: Sqlite
+  /** It follows the index of a bucket, which assigns the numbers (mirror.ts). */
+  readonly isMirror: boolean
   readonly #busyMs: number
 
   /** @throws RankzeroError LEDGER. */
   constructor(parent: string, { busyMs, make }: FileOptions) {
     this.parent = parent
+    this.isMirror = isBucketDir(parent)
     this.#busyMs = busyMs
     this.path = join(storeOf(parent), REGISTRY_FILE)
     let db: Sqlite | undefined

@@ -15,12 +15,14 @@ import { PUBLISH_PART_MAX, PUBLISH_REST_MS, REGISTRY_BUSY_MS } from './limits.ts
 import { moveAlias, setMetrics, setTag, type By } from './changes.ts'
 import { commitVersion } from './commit.ts'
 import { arranged, type ArtifactFile } from './core-files.ts'
-import { whyNoAlias, whyNoName } from './core-names.ts'
+import { digestIn, UNNUMBERED, whyNoAlias, whyNoName } from './core-names.ts'
 import { resolveReference, scopeOf, type Scope } from './core-projects.ts'
 import { collect, foresee, type GcOptions, type GcReport } from './gc.ts'
 import { storeOf } from './index.ts'
 import { hasLinkCycle, linkVersions, writeIndex } from './layout.ts'
 import { filesIn } from './manifests.ts'
+import { digestOfRow, mirrorIndex } from './mirror.ts'
+import type { RemoteIndex } from './remote/core-index.ts'
 import { Reach } from './reach.ts'
 import { REGISTRY_FILE, RegistryFile } from './registry-file.ts'
 import { straysIn } from './strays.ts'
@@ -82,11 +84,25 @@ export class Registry {
   }
 
   /**
-   * `net` (the newest complete one), `net:3`, `net:production` or `vision/net`. `project`: the caller's.
+   * `net` (the newest complete one), `net:3`, `net:production`, `vision/net` or `net@sha256:…`.
+   * `project`: the caller's.
    * @throws RankzeroError USAGE if the reference is malformed or ambiguous.
    */
   find(reference: string, project?: string): Version | null {
-    return this.#file.read(() => resolveReference(reference, lookupOf(this.#file), project))
+    const [file, digest] = [this.#file, digestIn(reference)]
+    return file.read(() => digest === undefined ? resolveReference(reference, lookupOf(file), project)
+      : versionsWhere(file, 'name = ? AND instr(manifest, ?)', reference.split('@')[0]!, digest)[0] ?? null)
+  }
+
+  /** The digests of the versions whose manifests are here. */
+  digests(): Set<string> {
+    const rows = this.#file.read(() => this.#file.all(`SELECT manifest FROM versions WHERE content != ''`))
+    return new Set(rows.map(digestOfRow))
+  }
+
+  /** Follows the index of a bucket. `fresh`: versions of it whose manifests have just been downloaded. */
+  mirror(index: RemoteIndex, fresh: readonly Version[] = []): void {
+    this.#file.write(() => mirrorIndex(this.#file, index, fresh))
   }
 
   /** The name and the projects that a reference may mean. @throws RankzeroError USAGE. */
@@ -100,7 +116,7 @@ export class Registry {
       ['name = ?', name], ['type = ?', type], ['id IN (SELECT of FROM commits WHERE run = ?)', run],
     ]
     const given = filters.filter((one): one is [string, string] => one[1] !== undefined)
-    const where = ['true', ...given.map(([sql]) => sql)].join(' AND ')
+    const where = [`version < ${UNNUMBERED}`, ...given.map(([sql]) => sql)].join(' AND ')
     return this.#file.read(() => versionsWhere(this.#file, where, ...given.map(([, value]) => value)))
   }
 

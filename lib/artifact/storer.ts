@@ -20,7 +20,13 @@ export type Stored = StoredPart | { error: string } | { error: string; later: tr
 const PROGRAM = 'PATH=$PATH:/usr/bin:/bin; low="ionice -c 2 -n 7"; $low true 2>/dev/null || low=;'
   + ' exec $low nice -n 19 "$@"'
 
-interface Asked { order: PartOrder; done: (stored: Stored) => void; tries: number }
+/** Files of the local store that go to its bucket. Of a list, the files that it names go. */
+export interface UploadOrder {
+  parent: string
+  files: { name: string; sha256: string; size: number; isList: boolean }[]
+}
+
+interface Asked { order: PartOrder | UploadOrder; done: (stored: Stored) => void; tries: number }
 
 export class Storer {
   readonly #cli: readonly string[]
@@ -39,11 +45,21 @@ export class Storer {
   }
 
   /** Never rejects; never answers after `close`. */
-  store(order: PartOrder): Promise<Stored> {
+  store(order: PartOrder | UploadOrder): Promise<Stored> {
     return new Promise((done) => {
       this.#asked.push({ order, done, tries: 0 })
       if (this.#asked.length === 1) this.#next()
     })
+  }
+
+  /** Resolves to why it failed, or ''. */
+  upload(order: UploadOrder): Promise<string> {
+    return this.store(order).then((answer) => 'error' in answer ? answer.error : '')
+  }
+
+  /** One with a process of its own, so that no version waits for an upload. */
+  another(): Storer {
+    return new Storer(this.#cli, this.#env)
   }
 
   /** What it is reading it puts away by itself. */
@@ -76,7 +92,7 @@ export class Storer {
     const listen = async (): Promise<void> => {
       for await (const line of linesOf(child.stdout)) {
         this.signAt = monotonicMs()
-        this.signs++
+        if (!line.startsWith('{"error"')) this.signs++
         if (line !== '') this.#answer(JSON.parse(line) as Stored)
       }
     }
@@ -96,7 +112,9 @@ export class Storer {
 }
 
 /** The process itself: an order a line, an answer a line; an empty line is a sign of life. */
-export async function serveStorer(): Promise<number> {
+export async function serveStorer(
+  upload: (order: UploadOrder, onAdvance: () => void) => Promise<void>,
+): Promise<number> {
   const known = new Known()
   const asker = process.ppid
   let unsaid = 0
@@ -110,14 +128,17 @@ export async function serveStorer(): Promise<number> {
   }
   process.stdout.on('error', () => process.exit(0))
   for await (const line of linesOf(process.stdin)) {
-    process.stdout.write(`${JSON.stringify(await answerTo(line, known, onBytes))}\n`)
+    const order = JSON.parse(line) as PartOrder | UploadOrder
+    const work = 'files' in order ? upload(order, () => process.stdout.write('\n')).then(() => ({}))
+      : storePart(order, known, onBytes)
+    process.stdout.write(`${JSON.stringify(await answerOf(work))}\n`)
   }
   return 0
 }
 
-async function answerTo(line: string, known: Known, onBytes: (count: number) => void): Promise<Stored> {
+async function answerOf(work: Promise<object>): Promise<object> {
   try {
-    return await storePart(JSON.parse(line) as PartOrder, known, onBytes)
+    return await work
   } catch (error) {
     const mayRetry = error instanceof RetryError || ['ENOSPC', 'EDQUOT'].includes(errnoOf(error) ?? '')
     return { error: messageOf(error), ...mayRetry && { later: true } }

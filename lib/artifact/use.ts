@@ -7,10 +7,10 @@
  */
 import { chmodSync, existsSync, renameSync, rmSync, statSync, symlinkSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
-import { isBucketDir } from '../base/bucket-dir.ts'
 import { errnoOf, RankzeroError } from '../base/errors.ts'
 import { removeAbandoned, temporaryPath } from '../base/temporary.ts'
-import { download } from '../ledger/fetcher.ts'
+import { sourceOf } from '../ledger/source.ts'
+import { referenceOf } from './core-names.ts'
 import { contentPath, storeOf, type Content } from './index.ts'
 import { LAID_OUT } from './laid-out.ts'
 import { hasRegistry, openRegistry, type ArtifactFile, type Registry, type Version } from './registry.ts'
@@ -28,16 +28,16 @@ export interface InUse {
 const DIGEST_CHARS = 12
 
 /**
- * `project`: that of the calling run.
+ * `project`: that of the calling run. `holder`: the process that reads the files.
  * @throws RankzeroError USAGE: there is no such version, or several; DAMAGED: files of it are missing.
  */
-export function useVersion(parent: string, reference: string, project?: string): InUse {
-  return withVersion(parent, reference, project, (registry, version) => {
+export function useVersion(parent: string, reference: string, project?: string, holder = process.pid): InUse {
+  return withVersion({ parent, reference, project, holder }, (registry, version) => {
     const { name, digest } = version
     // An incomplete one may get more files.
     const path = join(parent, LAID_OUT, name, `${version.version}-${digest.slice(0, DIGEST_CHARS)}`)
     link(parent, path, registry.files(version))
-    return { version: `${name}:${version.version}`, digest, path }
+    return { version: referenceOf(version), digest, path }
   })
 }
 
@@ -45,19 +45,23 @@ export interface Described extends Version {
   entries: ArtifactFile[]
   /** wandb and Comet count versions per project, so their numbers are positions in this list. */
   numbers: number[]
+  reference: string
 }
 
 /** For the wandb and Comet drop-ins. @throws RankzeroError USAGE, as `useVersion`. */
-export const describeVersion = (parent: string, reference: string, project?: string): Described =>
-  withVersion(parent, reference, project, (registry, version) =>
-    ({ ...version, entries: registry.files(version), numbers: registry.numbersOf(version) }))
+export const describeVersion = (
+  parent: string, reference: string, project?: string, holder = process.pid,
+): Described => withVersion({ parent, reference, project, holder }, (registry, version) => ({
+  ...version, entries: registry.files(version), numbers: registry.numbersOf(version),
+  reference: referenceOf(version),
+}))
 
 function withVersion<T>(
-  parent: string, reference: string, project: string | undefined,
+  wanted: { parent: string; reference: string; project: string | undefined; holder: number },
   work: (registry: Registry, version: Version) => T,
 ): T {
-  const own = isBucketDir(parent) ? String(download({ is: 'version', parent, reference, project }))
-    : reference
+  const { parent, reference, project } = wanted
+  const own = sourceOf(parent).download({ is: 'version', ...wanted }) as string | undefined ?? reference
   const registry = hasRegistry(parent) ? openRegistry(parent) : null
   try {
     const version = registry?.find(own, project) ?? null

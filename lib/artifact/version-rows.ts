@@ -3,7 +3,7 @@
  */
 import type { SqlRow, Value } from '../ledger/sqlite.ts'
 import type { Descriptor } from './core-manifest.ts'
-import { LATEST } from './core-names.ts'
+import { LATEST, UNNUMBERED } from './core-names.ts'
 import { labelerOf, type Lookup } from './core-projects.ts'
 import type { Published } from './layout.ts'
 import type { RegistryFile } from './registry-file.ts'
@@ -11,8 +11,11 @@ import type { Version } from './types.ts'
 
 /** The number of the project's newest complete version. */
 export const latestOf = (file: RegistryFile, project: string, name: string): number | null => file.number(
-  `SELECT max(version) FROM versions WHERE name = ? AND project = ? AND missing = '[]' AND removed IS NULL`,
-  name, project)
+  `SELECT version FROM versions WHERE name = ? AND project = ? AND missing = '[]' AND removed IS NULL
+    ORDER BY ${file.isMirror ? 'at DESC,' : ''} version DESC LIMIT 1`, name, project)
+
+export const nextNumber = (file: RegistryFile, name: string): number => 1 + Math.max(
+  file.number('SELECT max(version) FROM versions WHERE name = ?', name) ?? 0, file.isMirror ? UNNUMBERED : 0)
 
 /** The number of the project's version with this alias. */
 export const aliasedBy = (file: RegistryFile, project: string, name: string, alias: string): number | null =>

@@ -1,9 +1,12 @@
 /** Brings versions of artifacts to a backend, one after another, as the registry has them at that time. */
 import { setImmediate } from 'node:timers/promises'
+import { digestReference } from '../artifact/core-names.ts'
 import { isThere, storeOf } from '../artifact/index.ts'
-import type { ArtifactFile, Version } from '../artifact/registry.ts'
-import { messageOf, RankzeroError } from '../base/errors.ts'
+import type { ArtifactFile, Registry, Version } from '../artifact/registry.ts'
+import { isUnavailable, messageOf, RankzeroError } from '../base/errors.ts'
 import { ASSET_BATCH_BYTES, ASSET_SEND_MS } from '../artifact/limits.ts'
+import { whenFetched } from '../ledger/fetcher.ts'
+import { sourceOf } from '../ledger/source.ts'
 import { ARTIFACT_STATS_AT_ONCE } from './limits.ts'
 import type { Encoded, Outcome, StreamVersion, Writer } from './port.ts'
 
@@ -25,20 +28,15 @@ export interface VersionSink {
   finish?(signal: AbortSignal): Promise<Outcome>
 }
 
-/** Decides about a version that the local store does not have. */
-type IfAbsent = (digest: string, signal: AbortSignal) => Promise<Outcome>
-
 export class VersionWriter implements Writer<StreamVersion> {
   readonly can = { rowsMax: 1, bytesMax: ASSET_BATCH_BYTES, ageMs: 0, amends: true, sendMs: ASSET_SEND_MS }
   private readonly sink: VersionSink
   private readonly parent: string
-  private readonly ifAbsent: IfAbsent | undefined
   /** The version that was told to wait: its many files are not looked for again at each turn. */
   private waiting: StoredVersion | null = null
 
   /** `parent`: the directory above that of the run, which has the store. */
-  constructor(sink: VersionSink, parent: string, ifAbsent?: IfAbsent) {
-    this.ifAbsent = ifAbsent
+  constructor(sink: VersionSink, parent: string) {
     this.sink = sink
     this.parent = parent
   }
@@ -57,7 +55,7 @@ export class VersionWriter implements Writer<StreamVersion> {
 
   async write(data: Uint8Array, signal: AbortSignal): Promise<Outcome> {
     const [reference = '', digest = ''] = Buffer.from(data).toString().split('@')
-    const found = await this.find(reference, digest, signal)
+    const found = await this.find(reference, digest)
     const outcome = 'is' in found ? found : await this.sink.send(found, signal)
     this.waiting = outcome.is === 'wait' && !('is' in found) ? found : null
     if (outcome.is !== 'refused') return outcome
@@ -65,19 +63,21 @@ export class VersionWriter implements Writer<StreamVersion> {
   }
 
   /** What is gone is refused, so that later versions do not wait. A run away from its store waits. */
-  private async find(
-    reference: string, digest: string, signal: AbortSignal,
-  ): Promise<StoredVersion | Outcome> {
+  private async find(reference: string, digest: string): Promise<StoredVersion | Outcome> {
     const { parent } = this
     const refused = (message: string): Outcome => ({ is: 'refused', message })
     const { openRegistry } = await import('../artifact/registry.ts')
-    const registry = openRegistry(parent, { make: false })
+    const exact = digestReference(reference.split(':')[0]!, digest)
+    let registry: Registry | undefined
     try {
-      const version = registry.find(reference)
-      if (version?.digest !== digest) {
+      // Other machines may have logged it, or shards of it.
+      const wanted = { is: 'version', parent, reference: exact, holder: 0 } as const
+      await whenFetched(() => sourceOf(parent).download(wanted))
+      registry = openRegistry(parent, { make: false })
+      const version = registry.find(exact)
+      if (version === null) {
         const removal = registry.audit().find((one) => one.what === 'remove' && one.detail.includes(digest))
         if (removal) return refused(`it was removed by ${removal.who}; see rankzero artifacts audit`)
-        if (this.ifAbsent !== undefined) return await this.ifAbsent(digest, signal)
         const message = `version ${reference} of this run is not in ${storeOf(parent)}. Move the run `
           + 'directory next to its original .assets directory, then run rankzero sync'
         return { is: 'later', stuck: true, message }
@@ -89,9 +89,10 @@ export class VersionWriter implements Writer<StreamVersion> {
         : refused(`the content of ${lost.path} is missing from ${storeOf(parent)}; log the files again`)
     } catch (error) {
       if (error instanceof RankzeroError && error.code === 'DAMAGED') return refused(messageOf(error))
+      if (isUnavailable(error)) return { is: 'later', message: messageOf(error) }
       throw error
     } finally {
-      registry.close()
+      registry?.close()
     }
   }
 }

@@ -2,14 +2,15 @@
  * The local directory that stands for `s3://bucket/prefix`. Its name is that URL, percent-encoded, so every
  * process knows the bucket from the path alone. `_base/bucket_dir.py` does the same.
  */
-import { accessSync, constants, mkdirSync } from 'node:fs'
+import { accessSync, constants, existsSync, mkdirSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { whyNotOurs } from './files.ts'
 import { homeDirectory } from './home.ts'
 import { FILE_NAME_BYTES_MAX } from './limits.ts'
 
 const ENCODED = 's3%3A%2F%2F'
-const IN_TEXT = /(?<![^\s=])\/\S*\/(s3%3A%2F%2F[\w.%-]*\w)(\/\d{8}-[\w.-]*\w)?(?=[.,;:)]?(?:\s|$))/g
+const IN_TEXT =
+  /(?<![^\s=])\/\S*\/((?:s3%3A%2F|(?<=buckets\/))%2F[\w.%-]*\w)(\/\d{8}-[\w.-]*\w)?(?=[.,;:)]?(?:\s|$))/g
 
 export const isBucketUrl = (text: string): boolean => /^s3:\/\//i.test(text)
 
@@ -27,6 +28,10 @@ export function localDirOf(url: string): string {
   return join(localRoot(), name)
 }
 
+/** A downloaded prefix has the layout of a bucket, so it is read like one. */
+export const dirToRead = (dir: string): string =>
+  existsSync(join(dir, '.heads')) ? join(localRoot(), encodeURIComponent(dir)) : dir
+
 function localRoot(): string {
   const home = homeDirectory()
   try {
@@ -42,7 +47,8 @@ function localRoot(): string {
 }
 
 /** Whether a directory of runs stands for a bucket. */
-export const isBucketDir = (parent: string): boolean => basename(parent).startsWith(ENCODED)
+export const isBucketDir = (parent: string): boolean =>
+  basename(parent).startsWith(ENCODED) || /rankzero[/-]buckets[-\d]*\/%2F[^/]+$/.test(parent)
 
 /** Whether a run directory is in such a directory. */
 export const isBucketRun = (dir: string): boolean => isBucketDir(dirname(dir))
@@ -51,7 +57,7 @@ export const bucketUrlOf = (parent: string): string => decodeURIComponent(basena
 
 /** For messages: names such a directory, or a run in it, by its URL. The path of a file stays as it is. */
 export function withBucketUrls(text: string): string {
-  if (!text.includes(ENCODED)) return text
+  if (!text.includes('%2F')) return text
   return text.replaceAll(IN_TEXT, (_, name: string, run?: string) => decodeURIComponent(name) + (run ?? ''))
 }
 
@@ -61,3 +67,11 @@ export const [MEDIA_FOLDER, ARTIFACTS_FOLDER] = ['.media', '.artifacts']
 /** Undefined unless the directory stands for a bucket. */
 export const artifactsUrlOf = (parent: string): string | undefined =>
   isBucketDir(parent) ? `${bucketUrlOf(parent)}/${ARTIFACTS_FOLDER}` : undefined
+
+/** Names the server of the bucket. It is touched whenever all runs have been refreshed. */
+export const serverPath = (parent: string): string => join(parent, '.server')
+
+/** Of the run directory of a job that logs to a run without holding it (bucket/guest.ts). */
+export const guestPrefix = (run: string): string => `.guest-${run}-`
+
+export const isGuestDir = (dir: string): boolean => isBucketRun(dir) && basename(dir).startsWith('.guest-')

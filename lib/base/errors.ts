@@ -91,3 +91,6 @@ export function errnoOf(error: unknown): string {
   const code = (error as { code?: unknown } | null)?.code
   return typeof code === 'string' ? code : ''
 }
+
+export const isUnavailable = (error: unknown): boolean =>
+  error instanceof RankzeroError && error.code === 'UNAVAILABLE'

@@ -38,3 +38,7 @@ export const FLUSH_MS_MAX = 4000
 export const FILE_NAME_BYTES_MAX = 255
 /** The holder of a run in a bucket commits this often (ms). After the second time, another may take it. */
 export const [BUCKET_COMMIT_MS, BUCKET_SILENT_MS] = [10_000, 30_000] as const
+/** At exit, uploads stop after this time (ms) without progress, or after a signal. */
+export const UPLOAD_STALL_MS = 10_000
+/** Their progress is printed this often (ms). */
+export const UPLOAD_SHOWN_MS = 5000

@@ -26,6 +26,16 @@ const CONSOLE = /^console\/(?:\w[\w.-]*\/){0,2}(?:rank-\d+\.log|collapsed\.jsonl
 
 export const patchesIn = (dir: string): string[] => readdirSync(dir).filter((name) => PATCH.test(name))
 
+/** The files of the TensorBoard and JSONL backends. Each machine writes them from the start of the run. */
+export function backendFilesIn(dir: string): string[] {
+  const root = join(dir, 'tensorboard')
+  const names = existsSync(root) ? readdirSync(root, { recursive: true, encoding: 'utf8' }) : []
+  return [
+    'rows.jsonl',
+    ...names.filter((name) => name.includes('tfevents')).map((name) => `tensorboard/${name}`),
+  ]
+}
+
 export function consoleFilesIn(dir: string): string[] {
   const root = consolePath(dir)
   const names = existsSync(root) ? readdirSync(root, { recursive: true, encoding: 'utf8' }) : []

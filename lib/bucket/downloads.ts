@@ -1,6 +1,7 @@
 /** Carries out the downloads that readers ask for (ledger/fetcher.ts). */
-import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, rmSync, utimesSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { serverPath } from '../base/bucket-dir.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { replaceFile } from '../base/temporary.ts'
 import { blockBytesOf, blockPath, type FileIndex } from '../derived/bucket-files.ts'
@@ -11,10 +12,11 @@ import type { Download } from '../ledger/fetcher.ts'
 import { isRunId } from '../record/run-id.ts'
 import { mapParallel } from '../s3/parallel.ts'
 import { fetchAttachments } from './attachments.ts'
-import { fetchMedia, fetchVersion } from './contents.ts'
-import { chunkKey, HEADS, padded, readHead } from './heads.ts'
+import { fetchMedia } from './contents.ts'
+import { chunkKey, padded, readHead } from './heads.ts'
 import { REQUESTS_AT_ONCE } from './limits.ts'
-import { RunStore } from './store.ts'
+import { fetchRegistry, fetchVersion, labelVersion, numbersOf } from './registry.ts'
+import { HEADS, RunStore } from './store.ts'
 import { isServedHere, shownEtag, showRun, type Notify } from './views.ts'
 
 const stores = new Map<string, RunStore>()
@@ -33,6 +35,7 @@ export async function carryOut(download: Download, notify: Notify): Promise<unkn
     return results.find((one) => one !== null) ?? null
   }
   const store = storeOf('parent' in download ? download.parent : dirname(download.dir))
+  await store.checkServer()
   switch (download.is) {
     case 'heads':
       return fetchHeads(store, download.run, notify)
@@ -42,6 +45,12 @@ export async function carryOut(download: Download, notify: Notify): Promise<unkn
       return fetchBlocks(store, download)
     case 'version':
       return fetchVersion(store, download)
+    case 'registry':
+      return fetchRegistry(store).then(() => null)
+    case 'numbers':
+      return numbersOf(store, download.references)
+    case 'label':
+      return labelVersion(store, download)
     case 'index':
       return fetchIndex(store, download.dir).then(() => null)
     case 'attachments':
@@ -67,7 +76,10 @@ export async function fetchHeads(
   const known = existsSync(store.parent) ? readdirSync(store.parent).filter((name) => isRunId(name)) : []
   const listed = (await store.list(HEADS)).map((one) => ({ ...one, run: one.key.slice(HEADS.length) }))
   const present = new Set(listed.map(({ run }) => run))
-  for (const run of known) if (!present.has(run)) showRun(store, run, null, notify)
+  for (const run of known) {
+    // It may have been committed since the listing.
+    if (!present.has(run)) await fetchHeads(store, run, notify)
+  }
   const update = async ({ run, etag, size }: (typeof listed)[number]): Promise<void> => {
     if (!isRunId(run) || shownEtag(join(store.parent, run)) === etag) return
     try {
@@ -78,7 +90,11 @@ export async function fetchHeads(
       notify(`${error.message}; ${error.remedy}`)
     }
   }
-  if (wanted === null) return mapParallel(listed, REQUESTS_AT_ONCE, update).then(() => null)
+  if (wanted === null) {
+    await mapParallel(listed, REQUESTS_AT_ONCE, update)
+    if (existsSync(serverPath(store.parent))) utimesSync(serverPath(store.parent), new Date(), new Date())
+    return null
+  }
   for (const one of listed.toReversed()) {
     await update(one)
     if (isRunId(one.run) && hasLedger(join(store.parent, one.run))) return one.run

@@ -5,7 +5,7 @@ import { RankzeroError } from '../base/errors.ts'
 import { BUCKET_SILENT_MS } from '../base/limits.ts'
 import { BUCKET_FORMAT, pack, unpack, type Head, type Header, type Unpacked } from '../ledger/bucket-head.ts'
 import type { Entry } from '../ledger/index.ts'
-import type { RunStore } from './store.ts'
+import { HEADS, type RunStore } from './store.ts'
 
 export interface StoredHead {
   etag: string
@@ -13,8 +13,6 @@ export interface StoredHead {
   /** Null for a deleted run. Its empty object stays, since MinIO accepts any `If-Match` for a missing one. */
   head: Unpacked<Head> | null
 }
-
-export const HEADS = '.heads/'
 
 /** Compresses on the thread pool. */
 export const packed = (header: Header, entries: readonly Entry[]): Promise<Buffer> =>

@@ -5,6 +5,9 @@
  * `If-Match` is the only commit in the bucket, and also its heartbeat and its fence. Every other object is
  * immutable and counts only while a head refers to it, so safety does not depend on timing.
  */
+export { Guest } from './guest.ts'
+export { sendLeftovers } from './inbox.ts'
 export { publishEnded } from './manage.ts'
 export { restoreLedger } from './restore.ts'
-export { Uploader } from './uploader.ts'
+export { withStore } from './store.ts'
+export { Uploader, type Keeper } from './uploader.ts'

@@ -3,11 +3,12 @@ import { basename, dirname } from 'node:path'
 import { readStatus } from '../backend/local.ts'
 import { RankzeroError } from '../base/errors.ts'
 import type { Head } from '../ledger/bucket-head.ts'
-import { isLive, HEADS, hostOf, readHead, replaceHead, type StoredHead } from './heads.ts'
+import { trimCache } from './cache.ts'
+import { isLive, hostOf, readHead, replaceHead, type StoredHead } from './heads.ts'
 import { WRITE_TRIES } from './limits.ts'
 import { knownOf, newHolder, readOwn, writeOwn } from './own.ts'
 import { Publisher, removeObjects, writeTable } from './publisher.ts'
-import { tooManyWriters, withStore, type RunStore } from './store.ts'
+import { HEADS, tooManyWriters, withStore, type RunStore } from './store.ts'
 import { showEdits } from './views.ts'
 import { Writer, type Source } from './writer.ts'
 import { openLedger, tryLock, type Ledger } from '../ledger/index.ts'
@@ -15,7 +16,7 @@ import { ledgerPath } from '../ledger/run-paths.ts'
 import { fencePath } from '../lock/meeting.ts'
 
 /** Null if the bucket has no such run. */
-async function changeHead(
+export async function changeHead(
   store: RunStore,
   run: string,
   change: (head: Head) => Head,
@@ -63,7 +64,10 @@ export async function removeRun(store: RunStore, run: string, holder?: string): 
 }
 
 export const removeFromBucket = (dir: string): Promise<void> =>
-  withStore(dirname(dir), (store) => removeRun(store, basename(dir), readOwn(dir)?.holder))
+  withStore(dirname(dir), async (store) => {
+    await removeRun(store, basename(dir), readOwn(dir)?.holder)
+    await trimCache(store, 0)
+  })
 
 /** For a ledger in the directory that stands for the bucket. */
 export function ownSource(dir: string, ledger: Ledger): Source {

@@ -28,7 +28,11 @@ export async function restoreLedger(dir: string): Promise<void> {
       throw new RankzeroError('LEDGER', `the downloaded files in ${folder} are damaged`, `delete ${folder}`)
     }
     createRunDirectory(dir)
-    const ledger = openLedger(draft, { meta: { ...head.header.meta, base: String(head.header.first - 1) } })
+    const { meta, first, status } = head.header
+    // Backends that write files into the run directory know it by its path on the last machine.
+    const backends = meta['backends']?.replaceAll(dirname(status?.dir ?? dir), () => dirname(dir))
+    const own = { base: String(first - 1), restored: 'true', ...(backends !== undefined && { backends }) }
+    const ledger = openLedger(draft, { meta: { ...meta, ...own } })
     ledger.append(head.entries)
     ledger.close()
     writeOwn(dir, { holder: newHolder(), known: knownOf(head) }, true)

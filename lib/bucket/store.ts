@@ -1,8 +1,7 @@
 /** The requests that runs need. Each failure is an UNAVAILABLE error, so that none is taken for damage. */
 import { mkdirSync } from 'node:fs'
-import { dirname } from 'node:path'
-import { checkConditions, learnEtagForm } from '../artifact/remote/conditions.ts'
-import { openRemote, RemoteStore } from '../artifact/remote/store.ts'
+import { basename, dirname } from 'node:path'
+import { openRemoteOrCopy, RemoteStore } from '../artifact/remote/store.ts'
 import { ARTIFACTS_FOLDER, bucketUrlOf } from '../base/bucket-dir.ts'
 import { messageOf, RankzeroError } from '../base/errors.ts'
 import { findSetting } from '../config/find.ts'
@@ -11,6 +10,10 @@ import { HttpClient } from '../http/index.ts'
 import { PACKED_BYTES_MAX } from '../ledger/limits.ts'
 import { hasStatus } from '../s3/core-error.ts'
 import type { Payload, S3Object, Written } from '../s3/index.ts'
+import type { ObjectStore } from '../s3/object-store.ts'
+import { switchServer } from './server.ts'
+
+export const HEADS = '.heads/'
 
 /** Whether the bucket has refused for a reason that waiting does not remove, such as wrong credentials. */
 export const isLasting = (error: unknown): boolean =>
@@ -24,15 +27,21 @@ export class RunStore {
   readonly #remote: RemoteStore
   readonly #closing = new AbortController()
   #verified: Promise<void> | null = null
+  readonly #env: NodeJS.ProcessEnv
+  #isChecked = false
 
-  constructor(parent: string, env = process.env) {
+  /** @param objects In place of the bucket that `parent` stands for. */
+  constructor(parent: string, env = process.env, objects?: ObjectStore) {
+    this.#env = env
     const { value: caBundle } = findSetting('caBundle', { env, layers: readConfig(env).layers })
     this.parent = parent
     this.url = bucketUrlOf(parent)
-    this.#remote = openRemote(this.url, env, {
-      connect: (own) => new HttpClient({ caBundle, ...own }),
-      signal: this.#closing.signal,
-    })
+    this.#remote = objects
+      ? new RemoteStore(objects, '')
+      : openRemoteOrCopy(this.url, env, {
+          connect: (own) => new HttpClient({ caBundle, ...own }),
+          signal: this.#closing.signal,
+        })
     // The bucket's permissions say who may read its runs.
     mkdirSync(dirname(parent), { recursive: true, mode: 0o700 })
   }
@@ -47,18 +56,27 @@ export class RunStore {
     return new RemoteStore(this.#remote.bucket, `${this.#remote.prefix}${folder}/`)
   }
 
+  /** Call before local files are compared with the bucket. See server.ts. */
+  async checkServer(): Promise<void> {
+    const listRuns = async (): Promise<string[]> => (await this.list(HEADS)).map(({ key }) => basename(key))
+    if (!this.#isChecked) await switchServer(this.parent, this.#env, listRuns)
+    this.#isChecked = true
+  }
+
   /** @throws RankzeroError NOT_WRITABLE if the server ignores conditional writes. */
   verify(): Promise<void> {
-    this.#verified ??= this.#onConditions(checkConditions).catch((error: unknown) => {
-      this.#verified = null
-      throw error
-    })
+    this.#verified ??= this.#onConditions((store) => this.checkServer().then(() => store.prepare())).catch(
+      (error: unknown) => {
+        this.#verified = null
+        throw error
+      },
+    )
     return this.#verified
   }
 
   /** After a conditional write was refused although the object is unchanged. */
   learnEtagForm(): Promise<void> {
-    return this.#onConditions(learnEtagForm)
+    return this.#onConditions((store) => store.learnEtagForm())
   }
 
   get(key: string): Promise<{ bytes: Buffer; etag: string } | null> {
@@ -66,28 +84,13 @@ export class RunStore {
   }
 
   /** Null if the object is missing, or shorter than the range. */
-  async getRange(key: string, offset: number, bytes: number): Promise<Buffer | null> {
-    const headers = { range: `bytes=${offset}-${offset + bytes - 1}` }
-    const request = { method: 'GET', key: this.#remote.prefix + key, headers, bytesMax: bytes + 1 } as const
-    const answer = await this.guard(
-      this.#remote.bucket.call(request).catch((error: unknown) => {
-        if (hasStatus(error, 404, 416) && error.reason !== 'NoSuchBucket') return null
-        throw error
-      }),
-    )
-    return answer?.bytes.length === bytes ? answer.bytes : null
+  getRange(key: string, offset: number, bytes: number): Promise<Buffer | null> {
+    return this.guard(this.#remote.bucket.getRange(this.#remote.prefix + key, offset, bytes))
   }
 
   /** Gives an object of any size to `take`. False if it is missing. */
   download(key: string, take: (piece: Buffer) => void): Promise<boolean> {
-    const found = this.#remote.bucket.download(this.#remote.prefix + key, take).then(
-      () => true,
-      (error: unknown) => {
-        if (hasStatus(error, 404) && error.reason !== 'NoSuchBucket') return false
-        throw error
-      },
-    )
-    return this.guard(found)
+    return this.guard(this.#remote.bucket.stream(this.#remote.prefix + key, take))
   }
 
   async etagOf(key: string): Promise<string | null> {

@@ -1,6 +1,7 @@
 /** The part of an aggregator that follows its ledger into the bucket. The aggregator never waits for it. */
 import { existsSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { present } from '../base/assert.ts'
 import { monotonicMs, sleep } from '../base/clock.ts'
 import { messageOf, RankzeroError } from '../base/errors.ts'
@@ -13,10 +14,13 @@ import { unusedPath } from '../lock/resume.ts'
 import { Kind } from '../record/index.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import type { Batch } from '../wire/index.ts'
-import { consoleFilesIn, patchesIn, uploadFile } from './attachments.ts'
+import { backendFilesIn, consoleFilesIn, patchesIn, uploadFile } from './attachments.ts'
+import { readHead } from './heads.ts'
+import { isJobStarting, mergeInbox } from './inbox.ts'
 import { claimKey, type Claim } from './keys.ts'
 import { KEY_POLL_MS, LAST_COMMIT_MS, START_MS, URGENT_COMMIT_MS } from './limits.ts'
 import { ownSource, removeRun } from './manage.ts'
+import { Numbers } from './numbers.ts'
 import { Publisher } from './publisher.ts'
 import { isLasting, RunStore } from './store.ts'
 import { Writer } from './writer.ts'
@@ -28,13 +32,18 @@ export interface Followed {
   /** There is a new notice, or `withBacklog` has something new to say. */
   changed: () => void
   report: (line: string) => void
+  /** Takes the entries of a guest. See `mergeInbox`. */
+  admit: (entries: readonly Entry[]) => boolean
 }
+
+/** Keeps the ledger of an aggregator in the bucket: an `Uploader`, or a `Guest`. */
+export type Keeper = Omit<Uploader, 'claim' | 'hurry'> & Partial<Pick<Uploader, 'claim'>>
 
 /** A process has come or gone, or the run has changed its state. */
 const URGENT_NOTES = new Set(['joined', 'ended', 'session', 'cut'])
 
 /** Undefined if the work takes longer. It then goes on, and its failure is ignored. */
-function within<T>(ms: number, work: Promise<T>): Promise<T | undefined> {
+export function within<T>(ms: number, work: Promise<T>): Promise<T | undefined> {
   work.catch(() => {})
   return Promise.race([work, sleep(ms, true).then(() => undefined)])
 }
@@ -44,7 +53,11 @@ const codeOf = (error: unknown): string => (error instanceof RankzeroError ? err
 export class Uploader {
   readonly notices: Notice[] = []
   readonly #dir: string
-  readonly #store: RunStore
+  readonly store: RunStore
+  readonly numbers: Numbers
+  readonly #isBrief: boolean
+  #merging: Promise<void> | null = null
+  #merged: number | undefined
   /** Whether a refusal at startup can still stop the job before it trains. */
   readonly #mayRefuse: boolean
   /** The startup no longer waits for the bucket. */
@@ -61,26 +74,29 @@ export class Uploader {
   #fault = ''
   #isFenced = false
   #isComplete = false
+  #head: Head | null = null
   /** The run keys and patches that the bucket has. */
   readonly #stored = new Set<string>()
   #asked: { of: string; at: number; holder: Holder | null } | null = null
 
-  constructor(dir: string, mayRefuse: boolean) {
+  constructor(dir: string, mayRefuse: boolean, isBrief: boolean) {
     this.#dir = dir
-    this.#store = new RunStore(dirname(dir))
+    this.store = new RunStore(dirname(dir))
     this.#mayRefuse = mayRefuse
+    this.#isBrief = isBrief
+    this.numbers = new Numbers(this.store)
   }
 
   /** @throws RankzeroError NOT_WRITABLE or UNAVAILABLE if the run could never be stored. */
   async verify(): Promise<void> {
-    await this.#atStart(() => this.#store.verify())
+    await this.#atStart(() => this.store.verify())
   }
 
   /** Who holds the key on another machine. During an outage that is nobody, and the claim is made later. */
   readonly claim = async (claim: Claim): Promise<Holder | null> => {
     const of = JSON.stringify([claim.project, claim.key])
     if (this.#asked?.of === of && monotonicMs() - this.#asked.at < KEY_POLL_MS) return this.#asked.holder
-    const asking = this.#isAway ? undefined : this.#store.verify().then(() => claimKey(this.#store, claim))
+    const asking = this.#isAway ? undefined : this.store.verify().then(() => claimKey(this.store, claim))
     const holder = asking && (await within(START_MS, asking).catch(() => undefined))
     if (holder === null) this.#stored.add(of)
     // A holder that was seen stays one until the bucket says otherwise.
@@ -91,16 +107,34 @@ export class Uploader {
 
   /** Takes a run that the bucket has, before anything is added to it. @throws RankzeroError COLLISION. */
   async take(ledger: Ledger): Promise<void> {
-    const writer = (this.#writer = new Writer(this.#store, ownSource(this.#dir, ledger)))
+    const writer = (this.#writer = new Writer(this.store, {
+      ...ownSource(this.#dir, ledger),
+      ...(this.#isBrief && { isBrief: true }),
+    }))
     if (writer.source.own.known === null) return
     const pos = ledger.append([])
-    await this.#atStart(() => writer.commit(() => ({ pos, isOpen: true })))
+    await this.#atStart(async () => {
+      const before = this.#isBrief ? (await readHead(this.store, writer.source.run))?.head?.header : undefined
+      const mustYield = async (): Promise<boolean> =>
+        before !== undefined && isJobStarting(this.store, before)
+      if (!(await mustYield())) {
+        await writer.commit(() => ({ pos, isOpen: true }))
+        if (!(await mustYield())) return
+      }
+      throw new RankzeroError(
+        'LOCK_HELD',
+        `a job is about to resume run ${writer.source.run}`,
+        'try again later',
+      )
+    })
   }
 
-  follow(followed: Followed): void {
+  /** For a sync, it resolves when the inbox is merged. */
+  async follow(followed: Followed): Promise<void> {
     this.#followed = followed
-    this.#writer ??= new Writer(this.#store, ownSource(this.#dir, followed.ledger))
+    this.#writer ??= new Writer(this.store, ownSource(this.#dir, followed.ledger))
     this.#publisher = new Publisher(this.#writer, () => this.#commit())
+    if (this.#isBrief && !this.#isAway) await this.#attempt(async () => this.#merge(await this.#commit()))
     this.#isAway = false
     this.#dueAt = -Infinity
     this.#schedule(URGENT_COMMIT_MS)
@@ -150,24 +184,36 @@ export class Uploader {
     const { run, own } = present(this.#writer, 'a writer after a commit').source
     const isUnused = existsSync(unusedPath(this.#dir)) && this.#followed?.status().members.length === 0
     const work = async (): Promise<void> => {
-      await this.#publishing
-      if (isUnused) return removeRun(this.#store, run, own.holder)
-      await this.#publish(await this.#commit(), true)
+      await Promise.all([this.#publishing, this.#merging])
+      if (isUnused) return removeRun(this.store, run, own.holder)
+      await this.#publish(present(this.#head, 'a commit'), true)
+      for (const name of backendFilesIn(this.#dir))
+        await uploadFile(this.store, `${run}/${name}`, join(this.#dir, name))
       for (const name of consoleFilesIn(this.#dir).filter((one) =>
         /^console\/(role-[^/]+\/)?rank/.test(one),
       )) {
         // Each machine has the output of its own jobs.
         const key = `${run}/${name.replace('/', `/${own.holder}/`)}`
-        await uploadFile(this.#store, key, join(this.#dir, name))
+        await uploadFile(this.store, key, join(this.#dir, name))
       }
     }
     await this.#attempt(work, monotonicMs() + Math.max(ms, LAST_COMMIT_MS))
   }
 
+  /** After the files: commits which of them have arrived. */
+  async leave(_mayWait: () => boolean): Promise<void> {
+    const [status, wasComplete] = [this.#followed?.status(), this.#isComplete]
+    const isSame = isDeepStrictEqual(status?.backends, this.#head?.status?.backends)
+    if (wasComplete && isSame && status?.ledger?.entries === this.#writer?.source.own.known?.pos) return
+    await this.flush()
+    if (!wasComplete) await this.finish(0)
+  }
+
   close(): void {
     this.#stop()
+    this.numbers.close()
     this.#followed = null
-    this.#store.close()
+    this.store.close()
   }
 
   async #atStart(request: () => Promise<unknown>): Promise<void> {
@@ -180,7 +226,8 @@ export class Uploader {
         )) === undefined
     } catch (error) {
       this.#isAway = true
-      if (!this.#mayRefuse || !isLasting(error)) return
+      const mayRefuse = this.#mayRefuse || (this.#isBrief && codeOf(error) === 'LOCK_HELD')
+      if (!mayRefuse || !isLasting(error)) return
       if (!['FENCED', 'LOCK_HELD'].includes(codeOf(error))) throw error
       throw new RankzeroError('COLLISION', messageOf(error), 'start the job again when that one has ended')
     }
@@ -204,6 +251,11 @@ export class Uploader {
     this.#isUrgent = false
     await this.#attempt(async () => {
       const head = await this.#commitAndClaim()
+      if (head.rings !== head.merged) {
+        this.#merging ??= this.#merge(head)
+          .catch((error: unknown) => this.#failed(error))
+          .finally(() => (this.#merging = null))
+      }
       this.#publishing ??= this.#publish(head, false)
         .catch((error: unknown) => this.#failed(error))
         .finally(() => (this.#publishing = null))
@@ -212,12 +264,30 @@ export class Uploader {
     this.#schedule(this.#isUrgent && this.#fault === '' ? URGENT_COMMIT_MS : restMs)
   }
 
+  #merge({ run, rings }: Head): Promise<void> {
+    return mergeInbox(
+      this.store,
+      run,
+      (entries) => this.#followed?.admit(entries) === true,
+      (isAll) => {
+        if (isAll) this.#merged = rings
+        return this.#commit()
+      },
+    )
+  }
+
   async #commit(): Promise<Head> {
     const head = await present(this.#writer, 'a writer before a commit').commit(() => {
       const status = present(this.#followed, 'an open aggregator').status()
-      return { pos: status.ledger?.entries ?? 0, status, isOpen: status.state !== 'ended' }
+      return {
+        pos: status.ledger?.entries ?? 0,
+        status,
+        isOpen: status.state !== 'ended',
+        ...(this.#merged !== undefined && { merged: this.#merged }),
+      }
     })
     this.#isComplete = !head.isOpen
+    this.#head = head
     return head
   }
 
@@ -226,7 +296,7 @@ export class Uploader {
     const { run, project, key } = present(head.status, 'a committed status')
     const of = JSON.stringify([project, key])
     if (key === run || this.#stored.has(of)) return head
-    const other = await claimKey(this.#store, { project, key, run }, 'add')
+    const other = await claimKey(this.store, { project, key, run }, 'add')
     this.#stored.add(of)
     if (other !== null) {
       const both = `run ${other.run} on host ${other.host} took key '${key}' while the bucket was unavailable`
@@ -237,7 +307,7 @@ export class Uploader {
 
   async #publish(head: Head, isLast: boolean): Promise<void> {
     for (const name of patchesIn(this.#dir).filter((one) => !this.#stored.has(one))) {
-      await uploadFile(this.#store, `${head.run}/${name}`, join(this.#dir, name))
+      await uploadFile(this.store, `${head.run}/${name}`, join(this.#dir, name))
       this.#stored.add(name)
     }
     await this.#publisher?.publish(head, isLast)
@@ -248,9 +318,9 @@ export class Uploader {
     try {
       const done = work().then(() => true)
       if (!(await (until === undefined ? done : within(until - monotonicMs(), done)))) {
-        throw new Error(`the upload to ${this.#store.url} did not finish within the exit timeout`)
+        throw new Error(`the upload to ${this.store.url} did not finish within the exit timeout`)
       }
-      if (this.#fault !== '') this.#followed?.report(`${this.#store.url} is available again`)
+      if (this.#fault !== '') this.#followed?.report(`${this.store.url} is available again`)
       if (!this.#isFenced) this.#fault = ''
       this.#followed?.changed()
       return true
@@ -261,6 +331,8 @@ export class Uploader {
   }
 
   async #failed(error: unknown): Promise<void> {
+    // The next job may take a run that has ended, while its files are still being uploaded.
+    this.#isFenced ||= this.#isComplete && codeOf(error) === 'FENCED'
     if (this.#isFenced || this.#followed === null) return
     const remedy = error instanceof RankzeroError ? `; ${error.remedy}` : ''
     if (this.#fault === '')

@@ -12,7 +12,7 @@ import { endpointPath, ledgerPath } from '../ledger/run-paths.ts'
 import { LOG_SUFFIXES, UnlockedLedger } from '../ledger/unlocked.ts'
 import { fencePath } from '../lock/meeting.ts'
 import { editsPath } from '../query/edits.ts'
-import type { StoredHead } from './heads.ts'
+import { isLive, type StoredHead } from './heads.ts'
 import { isStillOwn, readOwn } from './own.ts'
 import type { RunStore } from './store.ts'
 
@@ -32,8 +32,8 @@ export function showRun(store: RunStore, run: string, stored: StoredHead | null,
   const head = stored?.head ?? null
   if (existsSync(ledgerPath(dir))) {
     const own = readOwn(dir)
-    const isOwn = head === null ? stored === null || own?.known == null : isStillOwn(own, head)
-    if (isOwn || !giveUp(dir, run, head === null, notify)) {
+    const isOwn = head === null ? own?.known == null : isStillOwn(own, head)
+    if (isOwn || !giveUp(dir, run, stored, notify)) {
       if (stored === null || head === null || !isOwn) return
       showEdits(dir, head.header.edits)
       return replaceFile(cachePath(dir, 'etag'), stored.etag)
@@ -65,7 +65,13 @@ function showStatus(store: RunStore, dir: string, head: Head, entries: number): 
   if (status === null) return
   const bucket = { url: store.url, entries, ...(isOpen && { heardAt: at + wallMs() - store.now() }) }
   const fault = unfinished === 'rm' ? `it is partly deleted; run rankzero rm ${run} again` : status.fault
-  writeStatus(dir, { ...status, dir, ledger: undefined, fault, bucket })
+  const waiting = {
+    id: 'bucket:inbox',
+    line: `another job's data waits to be merged; run rankzero sync ${run}`,
+  }
+  const isWaiting = head.rings !== head.merged && !isLive(store, head)
+  const notices = isWaiting ? [...(status.notices ?? []), waiting] : status.notices
+  writeStatus(dir, { ...status, dir, ledger: undefined, fault, bucket, notices })
 }
 
 /** By the folder of each role. */
@@ -91,16 +97,21 @@ function showLaunches(dir: string, launches: Head['launches']): void {
 }
 
 /** Drops the ledger of a run that was continued elsewhere, or deleted. False if a process still uses it. */
-function giveUp(dir: string, run: string, isDeleted: boolean, notify: Notify): boolean {
+function giveUp(dir: string, run: string, stored: StoredHead | null, notify: Notify): boolean {
+  const isDeleted = stored?.head == null
   const lock = tryLock(fencePath(dir))
   if (lock === null) return false
   try {
     if (!existsSync(ledgerPath(dir))) return true
-    if (lastPosition(dir) > (readOwn(dir)?.known?.pos ?? 0)) {
+    if (stored === null || lastPosition(dir) > (readOwn(dir)?.known?.pos ?? 0)) {
       const kept = join(dir, '..', `.diverged-${run}-${wallMs()}`)
       renameSync(dir, kept)
       const what = isDeleted ? 'was deleted' : 'was continued on another machine'
-      notify(`run ${run} ${what} before this machine had uploaded all its data, which is kept in ${kept}`)
+      const why =
+        stored === null
+          ? 'is no longer in the bucket. This machine has a copy'
+          : `${what} before this machine had uploaded all its data`
+      notify(`run ${run} ${why}, which is kept in ${kept}`)
     } else if (isDeleted) rmSync(dir, { recursive: true, force: true })
     else {
       const ledger = ['', '-shm', ...LOG_SUFFIXES].map((suffix) => ledgerPath(dir) + suffix)

@@ -8,10 +8,10 @@ import { anchorOf } from '../derived/manifest.ts'
 import { BUCKET_FORMAT, lastOf, portableMeta, type Head, type Unpacked } from '../ledger/bucket-head.ts'
 import type { Entry, Ledger } from '../ledger/index.ts'
 import { editsPath } from '../query/edits.ts'
-import { chunkKey, HEADS, hostOf, isLive, packed, readHead, replaceHead, type StoredHead } from './heads.ts'
+import { chunkKey, hostOf, isLive, packed, readHead, replaceHead, type StoredHead } from './heads.ts'
 import { CHUNK_BYTES, CHUNK_BYTES_MAX, RECENT_CHUNKS, WRITE_TRIES } from './limits.ts'
 import type { Own } from './own.ts'
-import { tooManyWriters, type RunStore } from './store.ts'
+import { HEADS, tooManyWriters, type RunStore } from './store.ts'
 import { launchesIn, textOf } from './views.ts'
 
 export interface Source {
@@ -19,6 +19,8 @@ export interface Source {
   dir: string
   ledger: Ledger
   own: Own
+  /** See `Head`. */
+  isBrief?: true
   committed?: (head: Unpacked<Head>) => void
   /** The entries up to `pos` are uploaded. */
   onProgress?: (pos: number) => void
@@ -26,7 +28,7 @@ export interface Source {
 
 /** `status` describes the entries up to `pos`. Absent fields keep their values. */
 export type Commit = { pos: number } & Pick<Head, 'isOpen' | 'unfinished' | 'hasConsole'> &
-  Partial<Pick<Head, 'status'>>
+  Partial<Pick<Head, 'status' | 'merged'>>
 
 interface Hold {
   etag: string | null
@@ -74,15 +76,16 @@ export class Writer {
   }
 
   async #look(): Promise<Hold> {
-    const { run, dir, own } = this.source
+    const { run, dir, own, isBrief } = this.source
     await this.store.verify()
     const stored = await readHead(this.store, run)
     const head = stored?.head ?? null
     const term = (head?.header.term ?? 0) + 1
     const writer = `${term}-${randomBytes(4).toString('hex')}`
-    const [ours, etag] = [{ term, writer, holder: own.holder }, stored?.etag ?? null]
+    const [ours, etag] = [{ term, writer, holder: own.holder, isBrief }, stored?.etag ?? null]
     if (head === null ? own.known !== null : !this.#continues(head)) throw this.#fenced(stored)
-    if (head !== null && head.header.holder !== own.holder && isLive(this.store, head.header)) {
+    const givesWay = head?.header.isBrief === true && isBrief !== true
+    if (head !== null && head.header.holder !== own.holder && !givesWay && isLive(this.store, head.header)) {
       const why = `run ${run} is still running on ${hostOf(head.header)}`
       throw new RankzeroError('LOCK_HELD', why, 'wait for that job to end')
     }
@@ -165,9 +168,10 @@ export class Writer {
       committed?.({ header, entries })
       return header
     }
-    // An edit has changed the head, or an earlier commit has succeeded without an answer.
+    // An edit or a guest has changed the head, or an earlier commit has succeeded without an answer.
     if (now?.head?.header.writer === header.writer) {
-      this.#hold = { etag: now.etag, header: { ...hold.header, edits: now.head.header.edits }, isTaken: true }
+      const { edits, rings } = now.head.header
+      this.#hold = { etag: now.etag, header: { ...hold.header, edits, rings }, isTaken: true }
     } else if (hold.isTaken) throw this.#fenced(now)
     else this.#hold = null
     return null

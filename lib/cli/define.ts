@@ -1,4 +1,5 @@
 import { Command, type CommanderError } from 'commander'
+import { dirToRead } from '../base/bucket-dir.ts'
 import { findSetting } from '../config/find.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { addShared } from './options/setting-options.ts'
@@ -20,7 +21,7 @@ export function command(name: string): Command {
 
 /** Absolute. @throws RankzeroError USAGE. */
 export const dirOf = (flags: Shared): string =>
-  findSetting('dir', { ...commandSources(), flags: { dir: flags.dir } }).value
+  dirToRead(findSetting('dir', { ...commandSources(), flags: { dir: flags.dir } }).value)
 
 export function bare(name: string): Command {
   return new Command(name).exitOverride().configureOutput({ writeErr: () => {} })

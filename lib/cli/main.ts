@@ -7,11 +7,18 @@
  * it runs, so that --help stays fast. The three processes of a run have entries of their own, in processes/.
  * It holds no logic of other rooms: it reads arguments, calls one function and shows what came back.
  */
+import type { NodeUploads } from '../bucket/node-uploads.ts'
 import { runToExit } from './to-exit.ts'
 
 await runToExit(async () => {
   const argv = process.argv.slice(2)
   // Hidden: it reads files for an agent, which tells it which.
-  if (argv[0] === 'storer') return (await import('../artifact/storer.ts')).serveStorer()
+  if (argv[0] === 'storer') {
+    let uploads: NodeUploads | undefined
+    return (await import('../artifact/storer.ts')).serveStorer(async (order, onAdvance) => {
+      uploads ??= new (await import('../bucket/node-uploads.ts')).NodeUploads(order.parent, onAdvance)
+      await uploads.send(order)
+    })
+  }
   return (await import('./commands.ts')).runCommand(argv)
 })

@@ -1,14 +1,17 @@
 import { once } from 'node:events'
 import { existsSync, statSync } from 'node:fs'
-import { resolve } from 'node:path'
+import { resolve, dirname } from 'node:path'
 import type { Command } from 'commander'
+import { dirToRead } from '../base/bucket-dir.ts'
 import { wallMs } from '../base/clock.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { count, plural, say } from '../base/terminal.ts'
+import { openSource } from '../ledger/source.ts'
 import {
   ENDED_VIEWERS_MAX, SAVED_MEDIA_MB, SAVED_MEDIA_MB_MAX, SAVED_RUNS_MAX, UI_PORT,
 } from '../ui/limits.ts'
 import { linkTo, savedPage, serve, type ListHints, type RunSource } from '../ui/index.ts'
+import { UI_DOWNLOAD_MS } from '../ui/limits.ts'
 import { command, dirOf, type Shared } from './define.ts'
 import { announce, linkOf } from './ui-links.ts'
 import { TableViewer } from './ui-viewer.ts'
@@ -67,6 +70,7 @@ Examples:
       const { host, token: hasToken, allowHost = [] } = flags
       const isEmbedded = flags.notebook === true
       const isReadOnly = flags.readOnly === true || isEmbedded
+      for (const parent of [dir, ...opened.map((one) => dirname(one.dir))]) openSource(parent, UI_DOWNLOAD_MS)
       const served = await serve({
         source: sourceOf(dir, (hints) => allOf(dir, opened, hints)),
         host,
@@ -98,7 +102,7 @@ function locate(names: readonly string[], flags: Flags): { dir: string; opened: 
     const isUnknown = error instanceof RankzeroError && error.code === 'NO_SUCH_RUN'
     if (!isUnknown || names.length > 1 || flags.dir !== undefined) throw error
     const path = names[0]!
-    if (existsSync(path) && statSync(path).isDirectory()) return { dir: resolve(path), opened: [] }
+    if (existsSync(path) && statSync(path).isDirectory()) return { dir: dirToRead(resolve(path)), opened: [] }
     throw path.includes('/') && !existsSync(dir) ? noRuns(path) : error
   }
 }

@@ -31,6 +31,8 @@ export interface Route<Item> {
   writer: Writer<Item>
   read: (from: number) => Generator<Item | 'busy' | 'idle', never>
   about: (item: Item) => Omit<Part, 'data' | 'values'>
+  /** The item, and those after it, wait while this holds. */
+  isAwaited?: ((item: Item) => boolean) | undefined
 }
 
 /** Brings the items of one kind to one backend: carries out what its outbox says, and reads for it. */
@@ -42,6 +44,7 @@ export class BackendSender<Item> {
   private readonly route: Route<Item>
   private readonly options: BackendSenderOptions
   private items: Generator<Item | 'busy' | 'idle', never>
+  private awaited: Item | undefined
   private readableAt = -Infinity
   /** A turn is taken at the next opportunity. */
   private due: NodeJS.Immediate | null = null
@@ -131,7 +134,10 @@ export class BackendSender<Item> {
   private nextItem(): Item | 'busy' | 'idle' | null {
     if (monotonicMs() < this.readableAt) return null
     try {
-      return this.items.next().value
+      const item = this.awaited ?? this.items.next().value
+      const waits = item !== 'busy' && item !== 'idle' && this.route.isAwaited?.(item) === true
+      this.awaited = waits ? item : undefined
+      return waits ? null : item
     } catch (error) {
       const report = (why: unknown): void => {
         this.options.report(`backend ${this.name} is not receiving data: ${messageOf(why)}`)

@@ -7,12 +7,12 @@
  * reading gives way to others after a slice; nothing is sent that is not decided in the ledger.
  */
 import type { SeriesRow } from '../backend/core-series.ts'
-import type { Backend, StreamEntry, StreamEvent, StreamRow, Writer } from '../backend/index.ts'
+import type { Backend, StreamAsset, StreamEntry, StreamEvent, StreamRow, Writer } from '../backend/index.ts'
 import { monotonicMs, sleep } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import type { Notice } from '../journal/notices.ts'
 import type { Ledger } from '../ledger/index.ts'
-import { END_POLL_MS, OUTBOX_HANG_MS, OUTBOX_STALL_MS } from './limits.ts'
+import { END_POLL_MS, OUTBOX_HANG_MS, OUTBOX_STALL_MS, SMALL_FILES_MS } from './limits.ts'
 import { readAssets } from '../query/streams/asset-reader.ts'
 import { readCounts } from '../query/streams/counts-stream.ts'
 import { readEntries } from '../query/streams/entry-reader.ts'
@@ -22,7 +22,7 @@ import { readSystems } from '../query/streams/system-reader.ts'
 import { readTexts } from '../query/streams/text-reader.ts'
 import { readVersions } from '../query/streams/version-reader.ts'
 import type { Row } from '../record/row.ts'
-import { sideStreamOf, type SideStream } from '../state/accounting/delivered.ts'
+import { asideOf, sideStreamOf, type SideStream } from '../state/accounting/delivered.ts'
 import { BackendSender, type BackendSenderOptions } from './backend-sender.ts'
 import type { Figures } from './core-downsample.ts'
 import { leftoversOf, sentTo } from './leftovers.ts'
@@ -35,6 +35,10 @@ export interface OutboxesOptions extends BackendSenderOptions {
   barrier: () => Promise<void>
   /** There is a new entry in `notices`. */
   noticed?: () => void
+  /** The content of this asset is still to come from another node. */
+  isOnItsWay: (asset: StreamAsset) => boolean
+  /** Other nodes are uploading to the run's bucket, or versions wait for their numbers. */
+  expectsFiles: () => boolean
 }
 
 interface SideItem { n: number; time: number; name?: string }
@@ -68,7 +72,7 @@ export class Outboxes {
       }
       // A resumed run would download old entries only to find no assets in them.
       if (assets !== undefined && name !== 'bucket') {
-        this.senders.push(sideSender(name, 'assets', assets, readAssets, options))
+        this.senders.push(sideSender(name, 'assets', assets, readAssets, options, options.isOnItsWay))
       }
       if (rows !== null) this.senders.push(rowSender(name, rows, options))
       if (entries !== undefined) this.senders.push(entrySender(name, entries, options))
@@ -127,9 +131,10 @@ export class Outboxes {
     if (assets === undefined) return null
     const { state } = this.options
     const { bytes, aside } = assets.progress?.() ?? { bytes: 0, aside: 0 }
-    const { settled, rejectedItems } = state.standing(sideStreamOf(name, 'assets'))
+    const standing = state.standing(sideStreamOf(name, 'assets'))
+    const { settled, rejectedItems } = standing
     const counts = state.standings.get(sideStreamOf(name, 'counts'))?.rejectedItems ?? 0
-    const pending = state.runMetadata.assetCount - settled + aside
+    const pending = state.runMetadata.assetCount - settled + (aside || asideOf(standing))
     return { pending, rejected: rejectedItems + counts, bytes }
   }
 
@@ -177,10 +182,29 @@ export class Outboxes {
     await this.deliverLast(status, maxMs)
     this.phase = 'over'
     this.lookForProblems()
-    for (const sender of this.senders) sender.close()
+    for (const sender of this.senders) if (!this.isStorage(sender)) sender.close()
     // What is left begins where the notes of the last calls end.
     await this.options.barrier()
     for (const backend of this.backends) await this.leave(backend, status)
+  }
+
+  /** The files of a run in a bucket go on after `finish`, except under `sync`, which has no timeout. */
+  private isStorage({ backend }: BackendSender<unknown>): boolean {
+    return backend === 'bucket' && !this.options.closing
+  }
+
+  /** Bytes of files that have gone to the run's bucket. */
+  get uploaded(): number {
+    const { assets, versions } = this.backends.find(({ name }) => name === 'bucket') ?? {}
+    return (assets?.progress?.().bytes ?? 0) + (versions?.progress?.().bytes ?? 0)
+  }
+
+  /** One round of those uploads. Whether they are done, or need somebody to act. */
+  upload(status: string): boolean {
+    this.lookForRareStreams()
+    const own = this.senders.filter((sender) => this.isStorage(sender))
+    for (const sender of own) this.finishOne(sender, status)
+    return !this.options.expectsFiles() && own.every((sender) => this.isSettled(sender))
   }
 
   /** Only runs that have counts, assets or versions pay for a sender of them. */
@@ -210,8 +234,9 @@ export class Outboxes {
     let [mark, moved, hung] = ['', begun, 0]
     for (let last = begun; ; await sleep(END_POLL_MS)) {
       for (const sender of this.senders) this.finishOne(sender, status)
-      if (this.senders.every((sender) => this.isSettled(sender))) return
       const now = monotonicMs()
+      const awaited = this.senders.filter((one) => now - begun < SMALL_FILES_MS || !this.isStorage(one))
+      if (awaited.every((sender) => this.isSettled(sender))) return
       const next = this.senders.map((sender) => sender.mark).join()
       const isPaused = this.senders.some(({ outbox }) => outbox.isPaused(now))
       // Nobody waits for `sync` so hard that it could not wait for an answer.
@@ -266,7 +291,8 @@ export class Outboxes {
   private finishOne(sender: BackendSender<unknown>, status: string): void {
     const { backend, isOfRows } = sender
     const beside = this.senders.filter((other) => other.backend === backend && !other.isOfRows)
-    if (isOfRows && beside.some(({ outbox }) => !outbox.done)) sender.tick()
+    const isEarly = backend === 'bucket' && this.options.expectsFiles()
+    if (isEarly || (isOfRows && beside.some(({ outbox }) => !outbox.done))) sender.tick()
     else sender.finish(status)
   }
 
@@ -295,8 +321,9 @@ const rowSender = (
 /** For what is no point. */
 const sideSender = <Item extends SideItem>(
   backend: string, what: SideStream, writer: Writer<Item>, read: SideReader<Item>, options: OutboxesOptions,
+  isAwaited?: (item: Item) => boolean,
 ): BackendSender<unknown> => new BackendSender<Item>({
-    backend, name: sideStreamOf(backend, what), isOfRows: false, writer,
+    backend, name: sideStreamOf(backend, what), isOfRows: false, writer, isAwaited,
     about: ({ n, time, name }) => ({ n, at: time, points: 0, amends: false, figures: null, name }),
     read: (from) => read(options.ledger, from),
   }, options) as BackendSender<unknown>

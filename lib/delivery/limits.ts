@@ -72,3 +72,5 @@ export const EVENT_NAME_CHARS_MAX = 200
 export const CRASH_FINDING_WAIT_MS = 10_000
 /** A backend that has never answered is reported after failing this long (ms): a few retries have failed. */
 export const START_FAULT_MS = 3000
+/** The end of a run in a bucket waits this long (ms) for its files, which mostly saves a second commit. */
+export const SMALL_FILES_MS = 1000

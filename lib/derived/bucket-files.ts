@@ -3,7 +3,7 @@ import { readFileSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { isBucketRun } from '../base/bucket-dir.ts'
 import { cachePath, readPacked, type Header } from '../ledger/bucket-head.ts'
-import { download } from '../ledger/fetcher.ts'
+import { sourceOfRun } from '../ledger/source.ts'
 import { BLOCK_BYTES, SEGMENT_BLOCK_BYTES } from './limits.ts'
 
 /** `key` is relative to the run's prefix. Its object never changes. */
@@ -69,7 +69,10 @@ export function readFromBucket(
     Math.min(width, file.bytes - block * width)
   const blocks = [...new Set(ranges.flatMap((range) => blocksOf(range)))].filter((one) => !isWhole(one))
   blocks.sort((a, b) => a - b)
-  if (blocks.length > 0 && download({ is: 'blocks', dir, key, size: file.bytes, blocks }) !== null)
+  if (
+    blocks.length > 0 &&
+    sourceOfRun(dir).download({ is: 'blocks', dir, key, size: file.bytes, blocks }) !== null
+  )
     return null
   return ranges.map((range) => {
     const data = new Uint8Array(range.bytes)

@@ -2,7 +2,7 @@
 import { closeSync, existsSync, readSync, statSync } from 'node:fs'
 import { crc32 } from '../base/crc32.ts'
 import { openPlain, readPlain } from '../base/files.ts'
-import { rethrowFromBucket } from '../ledger/fetcher.ts'
+import { unlessDamaged } from '../ledger/source.ts'
 import { inBucket, readFromBucket } from './bucket-files.ts'
 import { CHECKED_PIECE_BYTES } from './limits.ts'
 
@@ -46,12 +46,15 @@ export function readUnchecked(path: string, bytesMax: number): Buffer {
 
 /** Null: the file is missing, or a range differs from the listed one. Each result has its own ArrayBuffer. */
 export function readCheckedRanges(path: string, ranges: readonly ByteRange[]): Uint8Array[] | null {
+  if (isOnlyInBucket(path)) {
+    const fetched = unlessDamaged(
+      () => readFromBucket(path, ranges),
+      () => null,
+    )
+    return fetched?.every((data, i) => crc32(data) === ranges[i]?.crc) === true ? fetched : null
+  }
   let fd = -1
   try {
-    if (isOnlyInBucket(path)) {
-      const fetched = readFromBucket(path, ranges)
-      return fetched?.every((data, i) => crc32(data) === ranges[i]?.crc) === true ? fetched : null
-    }
     fd = openPlain(path)
     const parts: Uint8Array[] = []
     for (const { offset, bytes, crc } of ranges) {
@@ -65,8 +68,7 @@ export function readCheckedRanges(path: string, ranges: readonly ByteRange[]): U
       parts.push(data)
     }
     return parts
-  } catch (error) {
-    rethrowFromBucket(error)
+  } catch {
     return null
   } finally {
     if (fd >= 0) closeSync(fd)

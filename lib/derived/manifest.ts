@@ -8,7 +8,7 @@ import { statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { crc32 } from '../base/crc32.ts'
 import { readPlain } from '../base/files.ts'
-import { rethrowFromBucket } from '../ledger/fetcher.ts'
+import { unlessDamaged } from '../ledger/source.ts'
 import type { Entry, Ledger } from '../ledger/index.ts'
 import { isDerivedName, readChecked, readCheckedRanges, type ByteRange, type DerivedFile } from './files.ts'
 import { DERIVED_MANIFEST_BYTES_MAX } from './limits.ts'
@@ -88,23 +88,23 @@ const pinned = new WeakMap<Ledger, Derived | null>()
  */
 export function openDerived(ledger: Ledger): Derived | null {
   if (pinned.has(ledger)) return pinned.get(ledger) ?? null
-  try {
-    const dir = dirname(ledger.path)
-    const path = join(dir, MANIFEST_FILE)
-    const stat = statSync(path, { bigint: true, throwIfNoEntry: false })
-    if (stat === undefined) return null
-    const stamp = `${stat.ino} ${stat.size} ${stat.mtimeNs} ${stat.ctimeNs}`
-    const known = opened.get(ledger)
-    if (known?.stamp === stamp) return known.derived
-    const manifest = readManifest(path, ledger)
-    if (manifest === null) return null
-    const derived = new Derived(manifest, (file) => join(dir, file))
-    opened.set(ledger, { stamp, derived })
-    return derived
-  } catch (error) {
-    rethrowFromBucket(error)
-    return null
-  }
+  return unlessDamaged(
+    () => {
+      const dir = dirname(ledger.path)
+      const path = join(dir, MANIFEST_FILE)
+      const stat = statSync(path, { bigint: true, throwIfNoEntry: false })
+      if (stat === undefined) return null
+      const stamp = `${stat.ino} ${stat.size} ${stat.mtimeNs} ${stat.ctimeNs}`
+      const known = opened.get(ledger)
+      if (known?.stamp === stamp) return known.derived
+      const manifest = readManifest(path, ledger)
+      if (manifest === null) return null
+      const derived = new Derived(manifest, (file) => join(dir, file))
+      opened.set(ledger, { stamp, derived })
+      return derived
+    },
+    () => null,
+  )
 }
 
 /** Makes `openDerived(ledger)` return `derived`, so that the indexer can read its uncommitted files. */
@@ -119,15 +119,15 @@ export function unpinDerived(ledger: Ledger): void {
 
 /** Null unless the file is intact and belongs to this ledger. */
 export function readManifest(path: string, ledger: Ledger): Manifest | null {
-  try {
-    const manifest = decodeManifest(readPlain(path, DERIVED_MANIFEST_BYTES_MAX))
-    if (manifest?.format !== MANIFEST_FORMAT || manifest.ledger !== ledger.id) return null
-    const [entry] = ledger.entries(manifest.pos, 1)
-    return entry?.pos === manifest.pos && anchorOf(entry) === manifest.anchor ? manifest : null
-  } catch (error) {
-    rethrowFromBucket(error)
-    return null
-  }
+  return unlessDamaged(
+    () => {
+      const manifest = decodeManifest(readPlain(path, DERIVED_MANIFEST_BYTES_MAX))
+      if (manifest?.format !== MANIFEST_FORMAT || manifest.ledger !== ledger.id) return null
+      const [entry] = ledger.entries(manifest.pos, 1)
+      return entry?.pos === manifest.pos && anchorOf(entry) === manifest.anchor ? manifest : null
+    },
+    () => null,
+  )
 }
 
 /** A checksum of everything in an entry. */

@@ -9,7 +9,7 @@
 import { readdirSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { crc32 } from '../base/crc32.ts'
-import { rethrowFromBucket } from '../ledger/fetcher.ts'
+import { unlessDamaged } from '../ledger/source.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { STATE_FORMAT } from '../state/snapshot/format.ts'
 import { State } from '../state/index.ts'
@@ -117,29 +117,29 @@ export function restoreSnapshot<Extra = unknown>(
 }
 
 function readValid(ledger: Ledger, pos: number): ({ header: SnapshotHeader } & EncodedState) | null {
-  try {
-    const file = readUnchecked(snapshotPath(ledger, pos), SNAPSHOT_FILE_BYTES_MAX)
-    if (file.readUInt32LE(0) !== crc32(file, 0, CRC_BYTES)) return null
-    const end = file.indexOf('\n', CRC_BYTES)
-    const header = JSON.parse(file.toString('utf8', CRC_BYTES, end)) as SnapshotHeader
-    const isValid =
-      header.format === STATE_FORMAT &&
-      header.ledger === ledger.id &&
-      header.pos === pos &&
-      new Set(header.archives.map((one) => one.file)).size === header.archives.length &&
-      header.entry !== null &&
-      header.entry === checksumAt(ledger, pos)
-    if (!isValid) return null
-    // Read now, not when they are unpacked: by then they may be gone, and it is too late to replay instead.
-    const archives = header.archives.map((one) =>
-      isDerivedName(one.file) ? readChecked(join(dirname(ledger.path), one.file), one) : null,
-    )
-    return archives.every((one) => one !== null) ? { header, body: file.subarray(end + 1), archives } : null
-  } catch (error) {
-    rethrowFromBucket(error)
-    // The indexer may have removed it. If the ledger cannot be read, the replay reports that.
-    return null
-  }
+  // The indexer may have removed it. If the ledger cannot be read, the replay reports that.
+  return unlessDamaged(
+    () => {
+      const file = readUnchecked(snapshotPath(ledger, pos), SNAPSHOT_FILE_BYTES_MAX)
+      if (file.readUInt32LE(0) !== crc32(file, 0, CRC_BYTES)) return null
+      const end = file.indexOf('\n', CRC_BYTES)
+      const header = JSON.parse(file.toString('utf8', CRC_BYTES, end)) as SnapshotHeader
+      const isValid =
+        header.format === STATE_FORMAT &&
+        header.ledger === ledger.id &&
+        header.pos === pos &&
+        new Set(header.archives.map((one) => one.file)).size === header.archives.length &&
+        header.entry !== null &&
+        header.entry === checksumAt(ledger, pos)
+      if (!isValid) return null
+      // Read now, not when they are unpacked: by then they may be gone, and it is too late to replay instead.
+      const archives = header.archives.map((one) =>
+        isDerivedName(one.file) ? readChecked(join(dirname(ledger.path), one.file), one) : null,
+      )
+      return archives.every((one) => one !== null) ? { header, body: file.subarray(end + 1), archives } : null
+    },
+    () => null,
+  )
 }
 
 function decoded<Extra>(...args: Parameters<typeof decodeState>): Snapshot<Extra> | null {

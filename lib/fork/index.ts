@@ -11,7 +11,8 @@ import { isBucketRun } from '../base/bucket-dir.ts'
 import { monotonicMs } from '../base/clock.ts'
 import { errnoOf, messageOf } from '../base/errors.ts'
 import { entriesWith } from '../derived/positions.ts'
-import { fetchMediaOf, whenFetched } from '../ledger/fetcher.ts'
+import { whenFetched } from '../ledger/fetcher.ts'
+import { openSource, sourceOfRun } from '../ledger/source.ts'
 import type { EntryDraft, Ledger } from '../ledger/index.ts'
 import { upTo } from '../ledger/prefix.ts'
 import { openToRead } from '../query/index.ts'
@@ -50,6 +51,7 @@ export async function copyHistory(target: ForkTarget, { from, step, at }: ForkRe
     ...(at !== undefined && { at }),
   }
   let parent: Ledger | undefined
+  if (dirname(from) !== dirname(target.dir)) openSource(dirname(from), 0)
   try {
     const opened = (parent = await patiently(() => openToRead(from)))
     if (state.fork === null) {
@@ -87,7 +89,7 @@ async function prefetch(parent: Ledger, dir: string, needsMedia: boolean): Promi
       await pause()
     }
   })
-  if (needsMedia) await patiently(() => fetchMediaOf(dir, assetsIn(parent)))
+  if (needsMedia) await patiently(() => sourceOfRun(dir).media(assetsIn(parent)))
 }
 
 /** Returns the warnings for the job. */

@@ -83,3 +83,5 @@ export const [ROW_FILE_ROWS, ROW_FILE_SCALE_MAX] = [2 ** 18, 4]
 export const ROW_RANGES_MAX = 4
 /** Memory for the records from which rows are computed, bytes. */
 export const ROW_RECORD_BYTES_MAX = 32 * 1024 * 1024
+/** A live run is indexed at least this often (ms), so that its uploaded tables are under five minutes old. */
+export const TABLES_AGE_MS = 275_000

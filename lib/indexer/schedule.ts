@@ -1,6 +1,7 @@
 /**
- * When an aggregator indexes its ledger: in a worker thread after every full pass of entries, and directly
- * at the end of the run. No failure here affects the run. The indexer itself is loaded only when needed.
+ * When an aggregator indexes its ledger: in a worker thread after every full pass of entries or a few
+ * minutes, and directly at the end of the run. No failure here affects the run. The indexer itself is loaded
+ * only when needed.
  */
 import { statSync } from 'node:fs'
 import { dirname } from 'node:path'
@@ -19,6 +20,7 @@ import {
   PASS_BYTES,
   PASS_ENTRIES,
   SHORT_RUN_FINAL_BYTES,
+  TABLES_AGE_MS,
 } from './limits.ts'
 import type { PassSize } from './part.ts'
 import { reaches, scaled } from './pass-size.ts'
@@ -33,6 +35,8 @@ export interface ScheduleOptions {
   report: (line: string) => void
   size?: PassSize
   workerAfterMs?: number
+  /** Others see the run only by its uploads, so it gets its first tables early. */
+  isShared?: boolean
 }
 
 export class IndexSchedule {
@@ -50,6 +54,8 @@ export class IndexSchedule {
   #worker: Promise<void> | null = null
   /** Appended since the last worker started. */
   #unindexedBytes = 0
+  /** When the tables are renewed, if anything has been logged by then. */
+  #staleAt: number
   #hasWarned = false
   #isDiskFull = false
 
@@ -61,6 +67,7 @@ export class IndexSchedule {
     if (options.pos > 0) this.#grow(backlogOf(options.ledger, options.pos))
     const afterMs = this.#due === null ? INDEX_WORKER_AFTER_MS : INDEX_CATCH_UP_AFTER_MS
     this.#workerAt = monotonicMs() + (options.workerAfterMs ?? afterMs)
+    this.#staleAt = options.isShared === true ? this.#workerAt : monotonicMs() + TABLES_AGE_MS
   }
 
   appended(entry: Entry): void {
@@ -68,16 +75,21 @@ export class IndexSchedule {
     const bytes = entry.type === 'batch' ? entry.data.length : 0
     this.#unindexedBytes += bytes
     this.#grow({ entries: 1, bytes })
+    // The tables still have the discarded steps.
+    if (entry.type === 'note' && entry.kind === 'cut')
+      this.#staleAt = Math.min(this.#staleAt, monotonicMs() + INDEX_WORKER_AFTER_MS)
   }
 
   /** Starts a worker if a pass is due. Returns the running worker, which never rejects. */
   tick(): Promise<void> | null {
+    if (this.#unindexedBytes > 0 && monotonicMs() >= this.#staleAt) this.#due = this.#pos
     const [upTo, { signal }] = [this.#due, this.#stopping]
     if (upTo === null || signal.aborted || monotonicMs() < this.#workerAt) return this.#worker
     if (this.#worker !== null) return this.#worker
     const { ledger, term } = this.#options
     this.#due = null
     this.#unindexedBytes = 0
+    this.#staleAt = monotonicMs() + TABLES_AGE_MS
     this.#worker = import('./worker.ts')
       .then(({ indexInWorker }) => indexInWorker(ledger, { upTo, term, size: this.#size }, signal))
       .finally(() => {

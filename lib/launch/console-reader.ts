@@ -8,7 +8,7 @@ import { closeSync, existsSync, openSync, readdirSync, readSync } from 'node:fs'
 import { join } from 'node:path'
 import { StringDecoder } from 'node:string_decoder'
 import { cachePath, hasLedger, readPacked, type Head } from '../ledger/bucket-head.ts'
-import { download } from '../ledger/fetcher.ts'
+import { sourceOfRun } from '../ledger/source.ts'
 import { consolePath } from '../ledger/run-paths.ts'
 import { wallMs } from '../base/clock.ts'
 import { openAsItIs } from '../query/index.ts'
@@ -108,7 +108,9 @@ class Feed {
   constructor(dir: string) {
     this.dir = dir
     // Only a run that was copied to a bucket has its output in files there.
-    if (readPacked<Head>(cachePath(dir, 'head'))?.header.hasConsole) download({ is: 'attachments', dir })
+    if (readPacked<Head>(cachePath(dir, 'head'))?.header.hasConsole) {
+      sourceOfRun(dir).download({ is: 'attachments', dir })
+    }
   }
 
   * read(): Generator<Item> {

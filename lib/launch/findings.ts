@@ -30,6 +30,11 @@ export class FindingPrinter {
     for (const { id, line } of takeNotices(noticesPath(this.#shm, meeting))) this.#print(meeting, id, line)
   }
 
+  /** Null until shared memory is known to respond. */
+  get shm(): string | null {
+    return this.#isResponding ? this.#shm : null
+  }
+
   /** Prints what is left. Findings from before this job belong to an earlier launch. */
   finish(meeting: string, status: RunStatus | null): void {
     this.look(meeting)

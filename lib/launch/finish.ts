@@ -26,12 +26,14 @@ import { failuresSince } from '../record/failure.ts'
  * Until the session of the run has ended, at most `timeoutMs`; shows what is still on its way.
  * `runDir` null within the time that it is given: no aggregator is known, so there is nothing to wait for.
  * `isJoined`: this job did not open the run, so its status may still show the end of an earlier job.
+ * `uploadsMs`: how much longer the uploads of files may take.
  */
 export async function awaitEnd(
   runDir: (ms: number) => Promise<string | null>, timeoutMs: number, meeting?: string, isJoined = false,
+  uploadsMs = () => -Infinity,
 ): Promise<RunStatus | null> {
   const begun = monotonicMs()
-  const left = (): number => timeoutMs - (monotonicMs() - begun)
+  const left = (): number => Math.max(timeoutMs - (monotonicMs() - begun), uploadsMs())
   const dir = await runDir(timeoutMs)
   if (dir === null) return null
   const line = progress()
@@ -46,7 +48,7 @@ export async function awaitEnd(
       if (status?.state === 'ended' || left() <= 0 || isLeftToOthers(status, meeting)) return status
       isTold ||= tellAgent(status)
       const points = plural(status?.books.pending ?? 0, 'point')
-      const time = timeOf(timeoutMs - left(), timeoutMs)
+      const time = timeOf(monotonicMs() - begun, timeoutMs)
       const what = seen === null ? 'disk not responding' : status?.state ?? 'no response yet'
       line.show(`rankzero: delivering (${what}, ${points} pending), ${time}`)
       await sleep(END_POLL_MS)
@@ -117,7 +119,7 @@ export async function leftBefore(o: Waiting): Promise<Set<string>> {
  * at most `timeoutMs`. How many instances of dead owners are left; null: a disk did not say.
  */
 export async function awaitDelivered(
-  o: Waiting, before: ReadonlySet<string>, timeoutMs: number,
+  o: Waiting, before: ReadonlySet<string>, timeoutMs: number, uploadsMs = () => -Infinity,
 ): Promise<number | null> {
   const open = new Map<string, JournalReader>()
   const line = progress()
@@ -132,7 +134,7 @@ export async function awaitDelivered(
         left = dirs === null ? null : ours(deadJournals(o, open, [...inMemory(o), ...dirs]))
         if (left === 0) return ours(spooled(o, dirs ?? []))
       }
-      if (waited >= timeoutMs) return left
+      if (uploadsMs() <= 0 && waited >= timeoutMs) return left
       const what = left === null ? 'disk not responding' : `${plural(left, 'journal')} on this node`
       line.show(`rankzero: delivering (${what}), ${timeOf(waited, timeoutMs)}`)
       await sleep(END_POLL_MS)
@@ -344,4 +346,4 @@ const local = ({ rank, pid, exit, signal }: Exit, lastStep: number | null): Firs
 
 /** Of a wait, in whole seconds. */
 const timeOf = (waitedMs: number, maxMs: number): string =>
-  `${Math.round(waitedMs / 1000)} of ${Math.ceil(maxMs / 1000)} s`
+  `${Math.round(waitedMs / 1000)}${waitedMs > maxMs ? '' : ` of ${Math.ceil(maxMs / 1000)}`} s`

@@ -1,5 +1,8 @@
+import { readdirSync } from 'node:fs'
 import { constants, hostname } from 'node:os'
 import { join } from 'node:path'
+import { readEndpoint } from '../backend/local.ts'
+import { guestPrefix, isBucketDir } from '../base/bucket-dir.ts'
 import { jsonAside, ask } from '../base/subprocess.ts'
 import { statusPath } from '../ledger/run-paths.ts'
 import { monotonicMs, sleep, wallMs } from '../base/clock.ts'
@@ -33,6 +36,7 @@ import { plural, say } from '../base/terminal.ts'
 import { reportReplay } from './replay.ts'
 import { Runs } from './runs.ts'
 import { isInitProcess, type Heard } from './signals.ts'
+import { Uploads } from './uploads.ts'
 import { Workers } from './workers.ts'
 
 /** What the flags, variables and files of `rankzero run` say of the run to continue. */
@@ -127,6 +131,7 @@ export class Job {
   private readonly before: ReadonlySet<string>
   /** When srun was interrupted and asked back. */
   private askedAt = -Infinity
+  private readonly uploads: Uploads
   private readonly launcher: string | null
   /** Why we are stopped. */
   private batchAsked: Promise<void> | null = null
@@ -145,6 +150,7 @@ export class Job {
     if (hint !== null) say(hint)
     this.before = before
     this.findings = new FindingPrinter(options.env)
+    this.uploads = new Uploads(() => this.findings.shm, run.meeting)
     this.log = this.openLog()
     this.runs = new Runs({
       job: run.meeting, path: jobRunsPath(options.env, run.meeting), dir: options.dir,
@@ -160,6 +166,7 @@ export class Job {
       goesOn: () => this.runs.later.size > 0,
       onLook: () => {
         this.printFindings()
+        this.uploads.warn()
         for (const event of this.loadFailures.take()) this.runs.note(event)
       },
       ended: async () => {
@@ -228,6 +235,7 @@ export class Job {
       const until = monotonicMs() + this.patienceMs()
       if (this.run.guest) await this.delivered(until)
       if (!this.run.guest || this.isApart) await this.ended(exits, until)
+      await this.uploads.finish(until)
     } catch (error) {
       say(`COMMAND exited, but the run could not be ended: ${messageOf(error)}; finish it with: `
         + `rankzero sync ${this.named ?? '--all'}`)
@@ -264,9 +272,9 @@ export class Job {
   /** The last run is the one that COMMAND's exits are about. */
   private async ended(exits: readonly Exit[], until: number): Promise<void> {
     const left = (): number => Math.max(0, until - monotonicMs())
-    const { run, options: { dir }, signal, failedBefore } = this
+    const { run, options: { dir }, signal, failedBefore, uploads: { leftMs } } = this
     const later = [...this.runs.later.values()]
-    const status = await awaitEnd((ms) => this.runDir(ms), left(), run.meeting, run.joined)
+    const status = await awaitEnd((ms) => this.runDir(ms), left(), run.meeting, run.joined, leftMs)
     const own = later.length > 0 ? [] : exits
     const { lockless = false } = run
     const name = run.run ?? this.named ?? ''
@@ -279,7 +287,7 @@ export class Job {
       for (this.runs.name(); one.run === null && left() > 0; this.runs.name()) await sleep(END_POLL_MS)
       const name = one.run
       if (name === null) continue
-      const status = await awaitEnd(async () => join(dir, name), left(), one.meeting)
+      const status = await awaitEnd(async () => this.dirOf(name, one), left(), one.meeting, false, leftMs)
       // A sweep may end its runs faster than they are stored. After a signal, the time is not ours to extend.
       if (status?.state === 'ended' && signal === null) until = monotonicMs() + this.patienceMs()
       const own = one === later.at(-1) ? exits : []
@@ -296,6 +304,13 @@ export class Job {
       say(`the data of ${plural(nameless, 'later run')} is still pending on this node; deliver it `
         + `with: rankzero sync --all --dir ${dir}`)
     }
+  }
+
+  /** A script that joins a run in a bucket with another role has a run directory of its own. */
+  private dirOf(run: string, { meeting }: { meeting: string }): string {
+    const { dir } = this.options
+    const names = isBucketDir(dir) ? readdirSync(dir).filter((name) => name.startsWith(guestPrefix(run))) : []
+    return join(dir, names.find((name) => readEndpoint(join(dir, name))?.meeting === meeting) ?? run)
   }
 
   private withdrawn(other: string): void {
@@ -316,7 +331,7 @@ export class Job {
     const { env, dir } = this.options
     for (const meeting of [this.run.meeting, ...this.runs.later.keys()]) {
       const patienceMs = Math.max(0, until - monotonicMs())
-      const left = await awaitDelivered({ env, dir, meeting }, this.before, patienceMs)
+      const left = await awaitDelivered({ env, dir, meeting }, this.before, patienceMs, this.uploads.leftMs)
       this.learnName()
       this.runs.name()
       reportLeft(left, this.runs.later.get(meeting)?.run ?? this.named, dir)
@@ -346,6 +361,7 @@ export class Job {
       })
     }
     this.signal ??= signal
+    this.uploads.signaled()
   }
 
   private left(exit: Exit): void {

@@ -41,6 +41,11 @@ export interface Head extends Header {
   /** The text of edits.json, and of each role's launch.json. */
   edits: string | null
   launches: Record<string, string>
+  /** How often guests have added to the inbox, and how many of those times are in the ledger. */
+  rings?: number
+  merged?: number
+  /** Its writer only merges or syncs, so a job waits for it or takes its place. */
+  isBrief?: true
   /** It was copied with console files. */
   hasConsole?: true
   /** `rankzero copy` or `rankzero rm` has not finished. */
@@ -93,6 +98,9 @@ export const lastOf = ({ header, entries }: Unpacked<Header>): number => header.
 
 /** Of a run directory: what has been downloaded, and what the last commit of this directory was. */
 export const cachePath = (dir: string, ...names: string[]): string => join(dir, '.bucket', ...names)
+
+/** A job creates it to make the aggregator of the last one stop uploading files. */
+export const yieldPath = (dir: string): string => cachePath(dir, 'yield')
 
 /** Null if the file is missing or damaged. */
 export function readPacked<Kind extends Header>(path: string): Unpacked<Kind> | null {

@@ -4,7 +4,7 @@ import { dirname } from 'node:path'
 import { RankzeroError } from '../base/errors.ts'
 import { cachePath, lastOf, readPacked, type Head, type Header, type Unpacked } from './bucket-head.ts'
 import { DAMAGED, type DamagedBody, type Entry } from './entries.ts'
-import { download } from './fetcher.ts'
+import { sourceOfRun } from './source.ts'
 import { CHUNKS_AHEAD, CHUNKS_AHEAD_MAX, CHUNKS_KEPT } from './limits.ts'
 
 type Chunk = Unpacked<Header>
@@ -43,7 +43,7 @@ export class Chunks {
     // So many lookups are a scan by an index, which is cheaper with chunks that it does not need.
     const count = isLookup && ++this.#lookups <= CHUNKS_AHEAD ? 1 : this.#ahead
     if (count > 1) this.#ahead = Math.min(2 * this.#ahead, CHUNKS_AHEAD_MAX)
-    const gapEnd = download({ is: 'chunks', dir: this.#dir, pos, count })
+    const gapEnd = sourceOfRun(this.#dir).download({ is: 'chunks', dir: this.#dir, pos, count })
     return typeof gapEnd === 'number' ? gapEnd : (this.#onDisk(pos) ?? pos)
   }
 
@@ -134,7 +134,7 @@ export class BucketLedger {
     const head = stamp === this.#stamp ? null : readPacked<Head>(path)
     const index = head?.header.index?.key
     if (index !== undefined && !existsSync(cachePath(this.#dir, encodeURIComponent(index)))) {
-      download({ is: 'index', dir: this.#dir })
+      sourceOfRun(this.#dir).download({ is: 'index', dir: this.#dir })
     }
     this.#stamp = stamp
     return head

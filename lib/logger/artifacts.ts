@@ -10,12 +10,14 @@ import { keep } from '../artifact/index.ts'
 import { whyNoName } from '../artifact/core-names.ts'
 import { takeSnapshot, type Owner } from '../artifact/snapshot.ts'
 import { useVersion } from '../artifact/use.ts'
+import { versionNewsPath } from '../artifact/version-news.ts'
+import { isBucketRun } from '../base/bucket-dir.ts'
 import { monotonicMs, sleep, wallMs } from '../base/clock.ts'
 import { errnoOf, messageOf } from '../base/errors.ts'
 import { ARTIFACT_NAME_CHARS_MAX, ARTIFACT_WAIT_MS } from '../artifact/limits.ts'
 import { ARTIFACT_ERROR_CHARS_MAX } from './limits.ts'
 import { isUri, type ArtifactSaid, type ArtifactUse } from '../record/artifact.ts'
-import type { PendingPart, RunStatus, VersionStatus } from '../record/run-status.ts'
+import type { PendingPart, RunStatus } from '../record/run-status.ts'
 import { described, referred } from './assets.ts'
 import { projectForUse } from './project.ts'
 import type { Recorder } from './recorder.ts'
@@ -27,6 +29,8 @@ export const NONE: Artifact = { wait: async () => null }
 
 const UNKNOWN_STEP = 'it was first saved before any run.log(), so its step is unknown and its versions get '
   + 'no metrics. Pass step to run.artifact()'
+
+const NO_NUMBER = 'the bucket has not assigned a version number yet, so wait() returns a digest reference'
 
 export class Versions {
   readonly #recorder: Recorder
@@ -66,7 +70,7 @@ export class Versions {
     }
     if (said === null) return NONE
     this.#recorder.lastArtifact = name
-    return artifactOf(said, this.#runDir, this.#begun)
+    return artifactOf(said, this.#runDir, this.#begun, (line) => this.#recorder.refusals.warn(line))
   }
 
   #describe(
@@ -158,17 +162,22 @@ function placed(
 /** `begun`: what was committed before is of an earlier life of the run. */
 function artifactOf(
   { name, step, call, repeat, sharded }: ArtifactSaid, runDir: () => string | null, begun: number,
+  warn: (line: string) => void,
 ): Artifact {
   // A sharded call that only this rank repeats is not committed before the run ends.
-  const isIt = (one: VersionStatus | PendingPart): boolean => one.name === name
+  const isIt = (one: Pick<PendingPart, 'name' | 'step' | 'call' | 'repeat'>): boolean => one.name === name
     && (step === null ? one.call === call : one.step === step && (sharded || (one.repeat ?? 0) === repeat))
   /** Null: not yet; '': never. */
-  const find = async (): Promise<string | null> => {
+  const find = async (path: string): Promise<string | null> => {
     try {
-      const text = await readFile(join(runDir() ?? '', 'status.json'), 'utf8')
-      const { artifacts, state } = JSON.parse(text) as RunStatus
+      const text = await readFile(path, 'utf8')
+      const { artifacts, state, bucket, updatedAt } = JSON.parse(text) as RunStatus
+      if (bucket !== undefined || (isBucketRun(runDir() ?? '') && updatedAt < begun)) return null
       const found = artifacts?.newest.findLast((one) => isIt(one) && one.at >= begun)
       if (found !== undefined) return `${name}:${found.version}`
+      const late = artifacts?.unnumbered?.findLast((one) => isIt(one) && one.at >= begun)
+      if (late !== undefined) warn(`artifact ${name}: ${NO_NUMBER}`)
+      if (late !== undefined) return late.reference
       const hasFailed = artifacts?.pending?.some((one) => isIt(one) && one.error !== undefined) ?? false
       return hasFailed || state === 'ended' ? '' : null
     } catch {
@@ -179,7 +188,8 @@ function artifactOf(
     async wait(timeoutMs = Infinity) {
       const until = monotonicMs() + timeoutMs
       for (;;) {
-        const found = await find()
+        const dir = runDir() ?? ''
+        const found = await find(versionNewsPath(dir)) ?? await find(join(dir, 'status.json'))
         if (found !== null) return found || null
         if (monotonicMs() >= until) return null
         await sleep(ARTIFACT_WAIT_MS)

@@ -5,6 +5,7 @@
  * it.
  */
 import { spawnSync } from 'node:child_process'
+import { isBucketDir } from '../base/bucket-dir.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { cliOf } from '../daemon/spawn.ts'
 import type { Identity } from '../rank/index.ts'
@@ -58,7 +59,11 @@ interface Answer extends Partial<Attached> {
 export function attach(request: Request, say: (line: string) => void): Attached {
   const { env, where, mode } = request
   const told = fromSupervisor(request)
-  const mustAsk = told === null && (mode !== undefined || (isFirst(where) && mayContinue(env)))
+  // A bucket that rejects the credentials would store nothing. A supervisor has checked that.
+  const isUnchecked =
+    isBucketDir(request.settings.dir) && request.identity.rank === 0 && !env['RANKZERO_MEETING']
+  const mustAsk =
+    told === null && (mode !== undefined || (isFirst(where) && (isUnchecked || mayContinue(env))))
   return mustAsk ? askForRun(request, say) : attachedOf(told, request)
 }
 

@@ -7,7 +7,8 @@
 import { greatest } from '../base/extremes.ts'
 import { monotonicMs, sleepSync, wallMs } from '../base/clock.ts'
 import { ExitMark } from '../journal/exit-mark.ts'
-import { ackedIn } from '../journal/index.ts'
+import { ackedIn, shmDir } from '../journal/index.ts'
+import { uploadsPath, UploadWait } from '../journal/uploads.ts'
 import { BEAT_STALE_MS, EXIT_POLL_MS, EXIT_RUNS_MAX } from './limits.ts'
 import { closeEndedRun } from './after-end.ts'
 import type { AgentKeeper } from './keeper.ts'
@@ -33,6 +34,8 @@ export interface Delivery {
   mark: ExitMark | null
   /** The run ID, as the mark last had it. */
   run: string | null
+  /** Its exit does not wait longer for uploads. */
+  hasFailed: boolean
 }
 
 let waiting: Delivery[] = []
@@ -45,10 +48,10 @@ function willRestart(): boolean {
 }
 
 /** Call before the journal is closed. `exit`: the status that the run ends with. */
-export function waitLater(delivery: Omit<Delivery, 'mark' | 'run'>, exit: number): Delivery {
+export function waitLater(delivery: Omit<Delivery, 'mark' | 'run' | 'hasFailed'>, exit: number): Delivery {
   const mark = exit !== 0 && willRestart() ? null : ExitMark.open(delivery.path)
   mark?.announce()
-  const added = { ...delivery, mark, run: null }
+  const added = { ...delivery, mark, run: null, hasFailed: exit !== 0 }
   waiting = [...waiting.filter((one) => !settle(one)), added]
   for (const old of waiting.slice(0, -EXIT_RUNS_MAX)) {
     dropMark(old)
@@ -63,6 +66,7 @@ export function waitLater(delivery: Omit<Delivery, 'mark' | 'run'>, exit: number
 /** The process has crashed after all. `last`: the record that says so. */
 export function noteCrash(one: Delivery, last: number): void {
   one.last = last
+  one.hasFailed = true
   if (willRestart()) dropMark(one)
 }
 
@@ -120,11 +124,17 @@ export function waitForAll(): void {
   let left = waiting.splice(0)
   for (const { mark } of left) mark?.beginExit(wallMs())
   const line = new WaitingLine(left.some(({ isFirst }) => isFirst))
+  const uploads = new UploadWait((text) => {
+    line.clear()
+    left[0]?.say(text)
+  })
+  const folders = [...new Set(left.map(({ keeper }) => uploadsPath(shmDir(process.env), keeper.job)))]
   for (;;) {
+    const isExtended = uploads.look(folders) > 0
     const [waited, before] = [monotonicMs() - begun, left.length]
     left = left.filter((one) => {
       if (settle(one, line)) return false
-      const isLate = waited >= one.timeoutMs
+      const isLate = waited >= one.timeoutMs && (one.hasFailed || !isExtended)
       if (!isLate && one.keeper.canDeliver) return true
       line.clear()
       free(one, isLate ? timeoutWarning(one) : '')
@@ -139,7 +149,7 @@ export function waitForAll(): void {
     const records = left.reduce((sum, one) => sum + leftOf(one), 0)
     const what = records > 0 ? `${records} records are still to be delivered` : 'waiting for the run to end'
     const restMs = greatest(left.map(({ timeoutMs }) => timeoutMs)) - waited
-    line.show(`rankzero: ${what}, ${Math.ceil(restMs / 1000)} s left`)
+    if (restMs > 0) line.show(`rankzero: ${what}, ${Math.ceil(restMs / 1000)} s left`)
     sleepSync(EXIT_POLL_MS)
   }
 }

@@ -5,7 +5,7 @@
 import { readEndpoint, readStatus } from '../backend/local.ts'
 import { ledgerPath } from '../ledger/run-paths.ts'
 import { RankzeroError } from '../base/errors.ts'
-import { refreshRun } from '../ledger/fetcher.ts'
+import { refreshRun } from '../ledger/source.ts'
 import { openLedger, type Ledger } from '../ledger/index.ts'
 import { mayBeTorn, warnGaps, warnIncomplete, whyIncomplete } from './copy.ts'
 

@@ -10,7 +10,7 @@ import { isBundle } from '../derived/bundles.ts'
 import { openDerived } from '../derived/index.ts'
 import { readSegment, segmentsIn } from '../derived/segment-reader.ts'
 import { SEGMENTS, type SegmentExtent } from '../derived/segment-schema.ts'
-import { downloadFor } from '../ledger/fetcher.ts'
+import { sourceOfRun } from '../ledger/source.ts'
 import type { Ledger } from '../ledger/index.ts'
 import type { Members } from '../state/membership/members.ts'
 import type { TakeRows } from '../state/rows/row-stream.ts'
@@ -52,7 +52,7 @@ export function* collect(
     extent.last >= within.first && extent.first <= within.last && mayHaveSteps(extent, collector)
   if (derived && section && filesInBucket(dirname(ledger.path)).size > 0) {
     const wanted = [...segmentsIn(derived, section.data, isWanted)].filter(isWanted)
-    yield* downloadFor(wanted.map((one) => () =>
+    yield* sourceOfRun(dirname(ledger.path)).prefetch(wanted.map((one) => () =>
       isBundle(one) || readSegment(derived, one, members, collector)))
   }
   for (const segment of section ? segmentsIn(derived!, section.data, isWanted) : []) {

@@ -7,9 +7,9 @@
 import { existsSync, lstatSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { readEndpoint, readStatus } from '../backend/local.ts'
-import { isBucketDir, isBucketRun, isBucketUrl, localDirOf } from '../base/bucket-dir.ts'
+import { isBucketDir, isBucketUrl, localDirOf } from '../base/bucket-dir.ts'
 import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
-import { refreshRuns } from '../ledger/fetcher.ts'
+import { sourceOf, sourceOfRun } from '../ledger/source.ts'
 import { unusedPath } from '../lock/resume.ts'
 import { isRunId } from '../record/run-id.ts'
 import { withLabels, type Labels } from './labels.ts'
@@ -51,7 +51,7 @@ function idOf(dir: string): string {
  * @param isKnown Whether a directory was a run and has not changed since, which saves looking into it.
  */
 export function listRuns(dir: string, isKnown?: (path: string) => boolean): FoundRun[] {
-  refreshRuns(dir)
+  sourceOf(dir).refresh()
   return listLocalRuns(dir, isKnown)
 }
 
@@ -104,8 +104,8 @@ function isSecondName(path: string): boolean {
  */
 export function findRun(dir: string, run = 'latest'): FoundRun {
   if (isBucketUrl(run)) return findRun(parentInBucket(run), basename(run))
-  if (run === 'latest' || isRunId(run)) refreshRuns(dir, run)
-  else if (isBucketRun(run) && isRunId(basename(run))) refreshRuns(dirname(run), basename(run))
+  if (run === 'latest' || isRunId(run)) sourceOf(dir).refresh(run)
+  else if (isRunId(basename(run))) sourceOfRun(run).refresh(basename(run))
   const found = atPath(dir, run) ?? amongRuns(dir, run)
   mustBeReadable(found.dir)
   return found
@@ -144,12 +144,10 @@ export interface Meaning {
   as: string
 }
 
-/** A part of an ID counts only if it fits one run. @throws RankzeroError USAGE. */
+/** An exact name or key wins over a part of an ID. @throws RankzeroError USAGE. */
 function byWord(word: string, runs: readonly FoundRun[], parent: string): FoundRun | undefined {
-  const ids = new Set(runs.map(({ run }) => run).filter((run) => run.startsWith(word) || run.endsWith(word)))
-  const byId = ids.size === 1 ? [{ found: onlyOne(word, runs, parent)!, as: 'ID' }] : []
-  const byLabel = ids.has(word) ? [] : labelMeanings(word, runs, parent)
-  return soleMeaning(word, [...byId, ...byLabel], parent) ?? onlyOne(word, runs, parent)
+  const byLabel = runs.some(({ run }) => run === word) ? [] : labelMeanings(word, runs, parent)
+  return soleMeaning(word, byLabel, parent) ?? onlyOne(word, runs, parent)
 }
 
 /** What a key means: in each project, the newest run that has it. `runs` are oldest first. */

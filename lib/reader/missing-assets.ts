@@ -9,6 +9,7 @@ import type { RunStatus } from '../record/run-status.ts'
 import type { FoundRun } from './find-run.ts'
 import { lookAt, type ShownStatus } from './live-status.ts'
 import { mayRead } from './permissions.ts'
+import { withBucketNumbers } from './version-numbers.ts'
 
 /** What is missing and how to get it; null if nothing is, or if the directory is the original. */
 export function missingAssets(dir: string, status: RunStatus | null): string | null {
@@ -29,5 +30,8 @@ export function missingAssets(dir: string, status: RunStatus | null): string | n
 /** As `lookAt`, with `missingAssets`. Lists leave it out, because it costs a look at each file. */
 export function lookWithAssets(found: FoundRun, status = readStatus(found.dir)): ShownStatus {
   const missing = missingAssets(found.dir, status)
-  return { ...lookAt(found, status), ...(missing !== null && { missingAssets: missing }) }
+  return {
+    ...lookAt(found, withBucketNumbers(found.dir, status)),
+    ...(missing !== null && { missingAssets: missing }),
+  }
 }

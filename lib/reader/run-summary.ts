@@ -5,8 +5,7 @@
  * that is damaged or closed to this user has a summary too, which says so.
  */
 import { wallMs } from '../base/clock.ts'
-import { messageOf } from '../base/errors.ts'
-import { rethrowFromBucket } from '../ledger/fetcher.ts'
+import { isUnavailable, messageOf } from '../base/errors.ts'
 import { durationAt } from '../record/duration.ts'
 import { uniqueNames } from '../record/role-names.ts'
 import type { LedgerStatus } from '../query/status/status-of-ledger.ts'
@@ -52,7 +51,6 @@ export async function readRun(found: FoundRun, viewer: Viewer): Promise<Reading>
     mustBeReadable(found.dir)
     return readingOf(found, await viewer.picture(), viewer.isDegraded ? null : fingerprint)
   } catch (error) {
-    rethrowFromBucket(error)
     return unreadable(found, error)
   }
 }
@@ -63,7 +61,6 @@ export function readRunSync(found: FoundRun, viewer: Viewer, Reader: typeof Ledg
     mustBeReadable(found.dir)
     return readingOf(found, viewer.pictureSync(Reader), viewer.isDegraded ? null : fingerprint)
   } catch (error) {
-    rethrowFromBucket(error)
     return unreadable(found, error)
   }
 }
@@ -78,11 +75,11 @@ function readingOf(found: FoundRun, picture: RunStatus | null, fingerprint: Fing
   return { summary: asSummary(found, status), status, fingerprint: isFinal ? fingerprint : null }
 }
 
-const unreadable = (found: FoundRun, error: unknown): Reading => ({
-  summary: { ...NOTHING, ...found, state: 'unreadable', why: messageOf(error) },
-  status: null,
-  fingerprint: null,
-})
+function unreadable(found: FoundRun, error: unknown): Reading {
+  if (isUnavailable(error)) throw error
+  const summary: RunSummary = { ...NOTHING, ...found, state: 'unreadable', why: messageOf(error) }
+  return { summary, status: null, fingerprint: null }
+}
 
 const NOTHING = {
   status: null,

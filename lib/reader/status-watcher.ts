@@ -7,7 +7,7 @@
  */
 import { readStatus } from '../backend/local.ts'
 import { hasLedger } from '../ledger/bucket-head.ts'
-import { refreshRun, rethrowFromBucket } from '../ledger/fetcher.ts'
+import { refreshRun, unlessDamaged } from '../ledger/source.ts'
 import { monotonicMs, wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { SNAPSHOT_METRICS_MIN } from '../state/limits.ts'
@@ -68,13 +68,15 @@ export class Viewer {
   }
 
   #read(Reader: typeof LedgerStatus): RunStatus {
-    try {
-      return (this.#ledger ??= new Reader(this.#found.dir, this.#listsAll)).read()
-    } catch (error) {
+    const read = (): RunStatus => {
+      const ledger = this.#ledger ?? new Reader(this.#found.dir, this.#listsAll)
+      // A read that fails halfway cannot be continued.
       this.#ledger = null
-      rethrowFromBucket(error)
-      return unknown(this.#found, messageOf(error))
+      const status = ledger.read()
+      this.#ledger = ledger
+      return status
     }
+    return unlessDamaged(read, (error) => unknown(this.#found, messageOf(error)))
   }
 
   #chosen(picture: RunStatus | null): RunStatus | null {

@@ -182,7 +182,7 @@ export interface ArtifactProblem {
 
 export type ArtifactBody = ArtifactSaid | { part: ArtifactPart } | ArtifactUse | { failed: FailedCall }
 
-const isContent = (value: unknown): value is Content => {
+export const isContent = (value: unknown): value is Content => {
   const { size, sha256 } = (value ?? {}) as Partial<Content>
   return Number.isSafeInteger(size) && typeof sha256 === 'string' && /^[0-9a-f]{64}$/.test(sha256)
 }

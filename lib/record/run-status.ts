@@ -234,6 +234,10 @@ export interface ArtifactsStatus {
   used?: string[]
   /** What was behind the URIs of `used`. */
   references?: ReferenceRead[]
+  /** Versions that are stored locally, and have waited too long for a number from their bucket. */
+  unnumbered?: (Pick<VersionStatus, 'name' | 'step' | 'call' | 'repeat' | 'at'> & { reference: string })[]
+  /** The bucket that has assigned all of these numbers. */
+  numberedBy?: string
   /** Grows while the head itself has files read that an agent has left. */
   signs?: number
 }

@@ -6,31 +6,19 @@
  * Every method throws S3Error (code STORAGE) if the server cannot be reached or refuses the call.
  */
 import { setMaxListeners } from 'node:events'
+import { wallMs } from '../base/clock.ts'
 import { RankzeroError } from '../base/errors.ts'
-import type { Connect, HttpRequest, WholeAnswer } from '../http/index.ts'
+import type { Connect, WholeAnswer } from '../http/index.ts'
 import { S3_TRIES } from './limits.ts'
 import { Connection, sha256Of, type S3Request } from './connection.ts'
 import { hasStatus } from './core-error.ts'
 import { elementsOf, textOf } from './core-xml.ts'
+import { checksumOf, putInParts } from './multipart.ts'
+import type { ObjectStore, Part, Payload, S3Object, Written } from './object-store.ts'
 
 export { isS3Uri, parseS3Uri, type S3Address } from './core-address.ts'
 export { S3Error } from './core-error.ts'
-
-export interface S3Object {
-  key: string
-  /** In bytes. */
-  size: number
-  /** Without its quotes. */
-  etag: string
-  /** In ms since the epoch, by the clock of the server. */
-  modified: number
-}
-
-/** Bytes that can be read more than once, and their SHA-256 in hex. */
-export type Payload = NonNullable<HttpRequest['upload']> & { sha256: string }
-
-/** `unknown`: an answer was lost, and the repeated request may have failed the condition against itself. */
-export type Written = { is: 'written'; etag: string } | { is: 'refused' | 'unknown' }
+export type { Payload, S3Object, Written }
 
 export interface BucketOptions {
   /** Makes the HTTP client, for callers that have CAs or a request log of their own. */
@@ -39,15 +27,13 @@ export interface BucketOptions {
   signal?: AbortSignal
 }
 
-export const checksumOf = ({ sha256 }: Payload): string => Buffer.from(sha256, 'hex').toString('base64')
-
 const unquoted = (etag = ''): string => etag.replace(/^(W\/)?"|"$/g, '')
 
 /** Makes no call yet. Calls throw RankzeroError CONFIG if `env` leads to no credentials. */
 export const openBucket = (name: string, env: NodeJS.ProcessEnv, options: BucketOptions = {}): Bucket =>
   new Bucket(name, new Connection(name, env, options.connect), options.signal)
 
-export class Bucket {
+export class Bucket implements ObjectStore {
   readonly name: string
   readonly connection: Connection
   readonly signal: AbortSignal | undefined
@@ -59,6 +45,10 @@ export class Bucket {
     // Each of the calls that run at once listens to it.
     if (signal !== undefined) setMaxListeners(0, signal)
   }
+
+  get url(): string { return `s3://${this.name}` }
+
+  now(): number { return wallMs() + (this.connection.client?.skewMs ?? 0) }
 
   /** The same bucket and connections, for calls that end when the signal is aborted. */
   withSignal(signal: AbortSignal): Bucket {
@@ -164,6 +154,31 @@ export class Bucket {
         if (ownError !== undefined || received === from) throw ownError ?? error
       }
     }
+  }
+
+  async stream(key: string, take: (piece: Buffer) => void): Promise<boolean> {
+    try {
+      await this.download(key, take)
+      return true
+    } catch (error) {
+      if (isMissing(error)) return false
+      throw error
+    }
+  }
+
+  async getRange(key: string, offset: number, bytes: number): Promise<Buffer | null> {
+    const headers = { range: `bytes=${offset}-${offset + bytes - 1}` }
+    try {
+      const answer = await this.call({ method: 'GET', key, headers, bytesMax: bytes + 1 })
+      return answer.bytes.length === bytes ? answer.bytes : null
+    } catch (error) {
+      if (isMissing(error) || hasStatus(error, 416)) return null
+      throw error
+    }
+  }
+
+  writeParts(key: string, parts: readonly Part[], onWait: () => void, replaces = false): Promise<void> {
+    return putInParts(this, key, parts, onWait, replaces)
   }
 
   /** Like `write`. Resolves to whether the object is known to be written. */

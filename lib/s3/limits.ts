@@ -15,6 +15,8 @@ export const S3_CREDENTIALS_MS = 5 * MINUTE
 export const S3_RENEW_MIN_MS = 1000
 /** So many objects are transferred at once, and so many parts of each. */
 export const [S3_OBJECTS_AT_ONCE, S3_PARTS_AT_ONCE] = [8, 4] as const
+/** For small objects, latency matters more than bandwidth. */
+export const S3_SMALL_AT_ONCE = 32
 /** Some servers copy all parts to join them. They are given time for so many bytes per ms (10 MB/s). */
 export const S3_JOIN_RATE_MIN = 10_000
 /** While a server joins parts, progress is reported this often (ms). */

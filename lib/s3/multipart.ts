@@ -6,8 +6,16 @@ import { createHash } from 'node:crypto'
 import { S3_JOIN_RATE_MIN, S3_JOIN_REPORT_MS, S3_PARTS_AT_ONCE } from './limits.ts'
 import { hasStatus } from './core-error.ts'
 import { element, elementsOf, textOf } from './core-xml.ts'
-import { checksumOf, type Bucket, type Payload } from './index.ts'
+import type { Connection } from './connection.ts'
+import type { ObjectStore, Part, Payload } from './object-store.ts'
 import { mapParallel } from './parallel.ts'
+
+interface Bucket extends Pick<ObjectStore, 'head'>, Pick<Connection, 'call'> {
+  readonly connection: Connection
+  pages(key: string, query: Record<string, string>, markers: Record<string, string>): AsyncIterable<string>
+}
+
+export const checksumOf = ({ sha256 }: Payload): string => Buffer.from(sha256, 'hex').toString('base64')
 
 export interface OpenUpload {
   key: string
@@ -47,7 +55,7 @@ export async function abortUpload(bucket: Bucket, upload: Omit<OpenUpload, 'begu
  * `replaces`: a damaged object is there, so its presence does not show that another writer has finished.
  */
 export async function putInParts(
-  bucket: Bucket, key: string, parts: readonly Payload[], onWait: () => void, replaces = false,
+  bucket: Bucket, key: string, parts: readonly Part[], onWait: () => void, replaces = false,
 ): Promise<void> {
   const size = parts.reduce((sum, { length }) => sum + length, 0)
   const uploadsOfKey = async (): Promise<OpenUpload[]> =>
@@ -81,11 +89,12 @@ async function begin(bucket: Bucket, key: string): Promise<string> {
 
 /** Resolves to the body of CompleteMultipartUpload. */
 async function sendParts(
-  bucket: Bucket, key: string, uploadId: string, parts: readonly Payload[],
+  bucket: Bucket, key: string, uploadId: string, parts: readonly Part[],
 ): Promise<string> {
   const pages = bucket.pages(key, { uploadId }, { 'part-number-marker': 'NextPartNumberMarker' })
   const stored = new Map((await entriesOf(pages, 'Part')).map((xml) => [textOf(xml, 'PartNumber'), xml]))
-  const listed = await mapParallel([...parts.entries()], S3_PARTS_AT_ONCE, async ([at, part]) => {
+  const listed = await mapParallel([...parts.entries()], S3_PARTS_AT_ONCE, async ([at, { read }]) => {
+    const part = await read()
     const [partNumber, checksum] = [`${at + 1}`, checksumOf(part)]
     const etag = await etagIfSame(stored.get(partNumber), part) ?? (await bucket.call({
       method: 'PUT', key, query: { partNumber, uploadId }, upload: part, sha256: part.sha256,

@@ -138,3 +138,7 @@ export const [STEP_METRICS_MAX, STEP_METRICS_SHOWN, STEP_RANKS_SHOWN, STEP_LINES
   [512, 5, 8, 40] as const
 /** Steps that the panel of a table's row adds at a time. Each is a file of up to TABLE_BYTES_MAX. */
 export const ROW_STEPS_SHOWN = 10
+/** A download from a bucket holds up the server for at most this time (ms), and then goes on beside it. */
+export const UI_DOWNLOAD_MS = 250
+/** A request waits this long (ms) for a refresh, and this long for data that is not cached. */
+export const [UI_REFRESH_MS, UI_FETCH_MS] = [3100, 10_000]

@@ -45,6 +45,8 @@ export interface RunsAnswer {
   dir: string
   /** There are more: in the next page, or still being read. */
   isPart: boolean
+  /** The runs' bucket is not answering, and this is the view that it last gave. */
+  cached?: { why: string; ageMs: number | null }
   /** How many runs are still to be read from their directories. Absent if none is. */
   unread?: number
   /** In a page of a directory that is too large to send all metrics. It changes when names are added. */

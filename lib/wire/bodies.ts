@@ -139,6 +139,8 @@ const welcome = z.object({
   startedAt: z.optional(ms),
   /** This run is of one pod of the job, which found no other. */
   apart: z.optional(z.literal(true)),
+  /** It takes FILE frames, which earlier releases refuse. */
+  takesFiles: z.optional(z.literal(true)),
   /** Bytes that may be in flight unacknowledged. */
   credit: whole,
   instances: z.array(welcomeInstance),
@@ -243,6 +245,10 @@ const beatUp = z.object({
   denied: z.optional(whole),
   /** A trainer waits at its exit: the run is to end as soon as these ranks have ended. */
   endAfter: z.optional(endRequest),
+  /** Its ranks have ended, and it is still sending their files. The number grows with its progress. */
+  uploading: z.optional(whole),
+  /** Asks for the run's versions, unless they still have this stamp. */
+  versions: z.optional(text),
   /** The probed processes of this node. */
   probes: z.optional(z.array(observation)),
   instances: z.array(z.custom<InstanceBeat>(isInstanceBeat)),
@@ -257,6 +263,7 @@ const beatDown = z.object({
   openRanks: z.optional(z.nullable(z.enum(['running', 'missing', 'other-jobs']))),
   /** Instances of the heartbeat whose rank another process holds. */
   conflicts: z.optional(z.array(id)),
+  versions: z.optional(z.object({ run: text, stamp: text, text })),
   /** One for each entry in `probes` of the heartbeat. */
   probes: z.optional(z.array(probeReply)),
 })
@@ -291,6 +298,16 @@ const redirect = z.object({
   replayed,
 })
 
+/** From an agent: a piece of a file, or none, to ask. From the aggregator: `offset` is how much it has. */
+const file = z.object({
+  sha256: text.check(z.regex(/^[0-9a-f]{64}$/, 'is not a digest')),
+  size: whole,
+  offset: whole,
+  data: z.optional(z.custom<Uint8Array>((value) => value instanceof Uint8Array)),
+  isStored: z.optional(z.boolean()),
+  error: z.optional(text),
+})
+
 /** Per frame type; BATCH has none, its body is the blob of batch-build.ts. */
 export const schemas = {
   HELLO: hello,
@@ -301,6 +318,7 @@ export const schemas = {
   END: end,
   REFUSE: refuse,
   REDIRECT: redirect,
+  FILE: file,
 } as const
 
 export type Layout = z.infer<typeof layoutsSchema>[number]

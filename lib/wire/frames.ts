@@ -26,7 +26,7 @@ const CRC_BYTES = 4
 const SAME_VERSION = 'install the same version of rankzero on all nodes'
 
 export const FRAME_TYPES = {
-  HELLO: 1, WELCOME: 2, BATCH: 3, SKIP: 4, ACK: 5, BEAT: 6, END: 7, REFUSE: 8, REDIRECT: 9,
+  HELLO: 1, WELCOME: 2, BATCH: 3, SKIP: 4, ACK: 5, BEAT: 6, END: 7, REFUSE: 8, REDIRECT: 9, FILE: 10,
 } as const
 
 type Schemas = typeof schemas

@@ -8,7 +8,7 @@ import {
 } from '../../lib/agent/limits.ts'
 import { MEMBER_SILENT_MS } from '../../lib/aggregator/limits.ts'
 import { COMET_CHECK_MS, COMET_LAST_BEAT_MS } from '../../lib/backend/comet/limits.ts'
-import { DISK_ANSWER_MS, EXIT_TIMEOUT_MS, JOIN_TIMEOUT_MS } from '../../lib/base/limits.ts'
+import { DISK_ANSWER_MS, EXIT_TIMEOUT_MS, JOIN_TIMEOUT_MS, UPLOAD_STALL_MS } from '../../lib/base/limits.ts'
 import { FOREIGN_HEAD_MS, PROGRAM_ANSWER_MS, SYNC_FULL_DISK_MS, SYNC_STALL_MS } from '../../lib/cli/limits.ts'
 import { CONFIG_FETCH_MS, KEY_COMMAND_MS } from '../../lib/config/limits.ts'
 import { END_LOOK_MS } from '../../lib/delivery/limits.ts'
@@ -102,6 +102,9 @@ const AFTER: Part = {
     ['End of the run, or this node\'s delivery if it joined the run', EXIT_TIMEOUT_MS + END_LOOK_MS,
       '`--exit-timeout` (EXIT_TIMEOUT_MS) + END_LOOK_MS', 'stderr reports pending data; `sync` delivers it',
       `${DISK}, ${HEAD}, ${NET}`],
+    ['… files for the run\'s bucket or head node, without progress or after a signal', UPLOAD_STALL_MS,
+      'UPLOAD_STALL_MS, or an `--exit-timeout` that is set', 'stderr lists them; they stay pending',
+      'test/bucket/files.long.test.ts'],
     ['… after a signal from a launcher that is stopping its tasks', STOPPED_WAIT_MS + END_LOOK_MS,
       'STOPPED_WAIT_MS + END_LOOK_MS', 'The agent and aggregator continue',
       'test/launchers/jobs.long.test.ts'],

@@ -11,6 +11,7 @@ import { hostname } from 'node:os'
 import { slackOf } from '../../base/cadence.ts'
 import { monotonicMs, wallMs } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
+import type { Courier } from '../files/courier.ts'
 import { CALM_FLIGHT_BYTES } from '../limits.ts'
 import type { Departure, InstanceId } from '../../record/index.ts'
 import { connectDealer, type Dealer } from '../../transport/index.ts'
@@ -36,6 +37,7 @@ export interface UplinkOptions {
   feeds: ReadonlyMap<InstanceId, Feed>
   notes: Notes
   probes: Probes
+  courier: Pick<Courier, 'beat' | 'answered' | 'heard'>
   welcomed(body: Welcome): void
   /** The END is durable at the head. */
   done(feed: Feed): void
@@ -64,6 +66,8 @@ export class Uplink {
   openRanks: OpenRanks | null = null
   /** Whether the aggregator that welcomed us last is on this node. */
   isLocal = false
+  /** It is on another node, and can get this node's files. */
+  takesFiles = false
 
   constructor(options: UplinkOptions) {
     this.#options = options
@@ -80,6 +84,15 @@ export class Uplink {
   /** A trainer waits at its exit: asks the aggregator to end the run as soon as these ranks have ended. */
   requestEnd(endAfter: EndRequest, now: number): void {
     if (this.core.live) this.#beat(now, endAfter)
+  }
+
+  beatNow(now: number): void {
+    if (this.core.live) this.#beat(now)
+  }
+
+  /** Not while records wait for the socket. The sender repeats what gets no answer. */
+  sendFile(body: Bodies['FILE']): void {
+    if (this.core.live && this.#dealer?.full === false) this.#send('FILE', body)
   }
 
   /**
@@ -227,6 +240,7 @@ export class Uplink {
       const { type, term, body } = decodeFrame(bytes)
       if (type === 'WELCOME') this.#welcome(body, term)
       else if (type === 'ACK') this.#do({ type: 'ack', term, body })
+      else if (type === 'FILE') this.#options.courier.answered(body)
       else if (type === 'BEAT') {
         const trip = this.#beats.answer(body.sentAt, monotonicMs())
         if ('now' in body && trip !== null) this.#clock.sample(body.sentAt, body.now, trip)
@@ -234,6 +248,7 @@ export class Uplink {
         if ('now' in body) this.#markConflicts(body.conflicts)
         if ('now' in body && body.probes !== undefined) this.#options.probes.replied(body.probes)
         this.#do({ type: 'beat', term })
+        if ('now' in body && body.versions !== undefined) this.#options.courier.heard(body.versions)
       } else if (type === 'REFUSE') this.#do({ type: 'refuse', body })
       else if (type === 'REDIRECT') {
         this.#options.seeker.redirected(body)
@@ -253,6 +268,7 @@ export class Uplink {
     if (this.#target !== null) this.#options.seeker.won(this.#target)
     this.#served = true
     this.isLocal = this.#target?.secretFile === null
+    this.takesFiles = !this.isLocal && body.takesFiles === true
     this.#do({ type: 'welcome', term, body, trip })
   }
 
@@ -316,9 +332,10 @@ export class Uplink {
     const { denied } = this.#options.seeker
     const offset = this.#offset?.offset
     const told = { ...offset === undefined ? {} : { offset }, ...denied > 0 ? { denied } : {} }
-    const agent = Object.keys(told).length > 0 ? { agent: this.#agent } : {}
+    const agent = Object.keys(told).length > 0 || this.takesFiles ? { agent: this.#agent } : {}
     const sentAt = this.#beats.ask(wallMs(), monotonicMs())
     const more = { ...endAfter && { endAfter }, ...probes.length > 0 && { probes } }
+    if (this.takesFiles) Object.assign(more, this.#options.courier.beat)
     const isSent = this.#send('BEAT', { sentAt, ...agent, ...told, ...more, instances })
     if (!isSent) this.#options.probes.rewind()
     return isSent

@@ -43,7 +43,7 @@ async function append(
   const { blobs, manifest } = describeParts([...parts, part.manifest])
   for (const blob of [...part.blobs, ...blobs]) {
     const key = store.blobKey(sha256Of(blob))
-    if (await store.bucket.head(key) === null) await store.bucket.put(key, blob, null)
+    if (await store.bucket.head(key) === null) await store.bucket.write(key, blob, null)
   }
   const grown = {
     manifest, at: store.now(), files: (entry?.files ?? 0) + added.length,

@@ -7,11 +7,12 @@
  */
 import { RankzeroError } from '../../base/errors.ts'
 import { INDEX_TYPE, type Descriptor } from '../core-manifest.ts'
-import { LATEST } from '../core-names.ts'
+import { digestIn, digestReference, LATEST, UNNUMBERED } from '../core-names.ts'
 import { nameAnnotations } from '../core-oci-name.ts'
 import {
   collectionOf, labelerOf, lookupIn, resolveReference, scopeOf, type Lookup,
 } from '../core-projects.ts'
+import type { AuditLine } from '../types.ts'
 
 const FORMAT = 1
 const [OF_VERSION, OF_INDEX] = ['org.rankzero.version', 'org.rankzero.registry']
@@ -39,6 +40,8 @@ export interface Entry {
 
 export interface Removal {
   name: string
+  /** Earlier releases did not write it. */
+  project?: string
   version: number
   digest: string
   at: number
@@ -54,6 +57,13 @@ export interface RemoteIndex {
   foreign: Descriptor[]
   /** Digests of blobs that a download found damaged. The next upload that has one replaces it. */
   damaged?: string[]
+  /** Versions that have their number and their manifests, but not all files. No alias leads to them. */
+  pending?: Reservation[]
+}
+
+export interface Reservation extends Entry {
+  /** The shards of some ranks were never logged. */
+  isIncomplete?: true
 }
 
 export const emptyIndex = (): RemoteIndex =>
@@ -62,7 +72,20 @@ export const emptyIndex = (): RemoteIndex =>
 export const hexOf = ({ digest }: Descriptor): string => digest.replace('sha256:', '')
 export const idOf = ({ name, version }: Pick<Entry, 'name' | 'version'>): string => `${name}:${version}`
 
-export function indexText({ entries, removed, sweep, foreign, damaged }: RemoteIndex): string {
+/** `name:3` by the digest of its manifest. */
+export const idsOf = ({ entries, pending = [] }: RemoteIndex): Map<string, string> =>
+  new Map([...pending, ...entries].map((entry) => [hexOf(entry.manifest), idOf(entry)]))
+
+/** The number that a run has recorded for an input may belong to another version in the bucket. */
+export function inputOf(input: string, inputs: Entry['inputs'], ids: ReadonlyMap<string, string>): string {
+  const digest = Object.hasOwn(inputs, input) ? inputs[input] : digestIn(input)
+  return digest === undefined ? input : ids.get(digest) ?? digestReference(input.split(/[:@]/)[0]!, digest)
+}
+
+export const auditLineOf = ({ name, version, at, who, digest, why }: Removal): AuditLine =>
+  ({ name, version, at, who, what: 'remove', detail: `sha256:${digest}, by "${why}"` })
+
+export function indexText({ entries, removed, sweep, foreign, damaged, pending }: RemoteIndex): string {
   const aliasesOf = ({ name, project, aliases }: Omit<Entry, 'manifest'>) =>
     aliases.map(([alias]) => ({ name: `${name}:${alias}`, project }))
   const labelOf = labelerOf(entries.flatMap(aliasesOf))
@@ -73,7 +96,7 @@ export function indexText({ entries, removed, sweep, foreign, damaged }: RemoteI
   ])
   return JSON.stringify({
     schemaVersion: 2, mediaType: INDEX_TYPE, manifests: [...own, ...foreign],
-    annotations: { [OF_INDEX]: JSON.stringify({ format: FORMAT, removed, sweep, damaged }) },
+    annotations: { [OF_INDEX]: JSON.stringify({ format: FORMAT, removed, sweep, damaged, pending }) },
   })
 }
 
@@ -85,8 +108,9 @@ export function parseIndex(text: string, uri: string): RemoteIndex {
     const entries = read.manifests.flatMap(({ annotations, ...manifest }) =>
       annotations?.[OF_VERSION] ? [{ ...JSON.parse(annotations[OF_VERSION]) as Entry, manifest }] : [])
     const foreign = read.manifests.filter(({ annotations }) => annotations?.[OF_VERSION] === undefined)
-    const { format, removed, sweep, damaged } = own
-    if (format === FORMAT) return { entries, foreign, removed, sweep, ...damaged && { damaged } }
+    const { format, removed, sweep, damaged, pending } = own
+    const optional = { ...damaged && { damaged }, ...pending && { pending } }
+    if (format === FORMAT) return { entries, foreign, removed, sweep, ...optional }
   } catch {
     // Every other content has the same remedies.
   }
@@ -107,9 +131,11 @@ export const lookupOf = ({ entries }: RemoteIndex): Lookup<Entry> => lookupIn(en
  */
 export function findEntry(index: RemoteIndex, reference: string, uri: string, project?: string): Entry {
   const lookup = lookupOf(index)
-  const found = resolveReference(reference, lookup, project)
+  const digest = digestIn(reference)
+  const found = digest === undefined ? resolveReference(reference, lookup, project)
+    : index.entries.find(({ manifest }) => hexOf(manifest) === digest) ?? null
   if (found !== null) return found
-  const { name, projects } = scopeOf(reference, lookup, project)
+  const { name, projects } = scopeOf(reference.replace(/@sha256:.*/, ''), lookup, project)
   throw new RankzeroError('NO_SUCH_ARTIFACT', `no artifact ${JSON.stringify(reference)} in ${uri}`,
     `see rankzero artifacts list ${projects.length > 0 ? `${name} ` : ''}--remote ${uri}`)
 }
@@ -136,19 +162,24 @@ export const movedAt = (entries: readonly Entry[], target: Entry, alias: string)
  */
 export function addEntries(index: RemoteIndex, offered: readonly Entry[]): Entry[] {
   const present = new Map(index.entries.map((entry) => [hexOf(entry.manifest), entry]))
-  const removed = new Map(index.removed.map(({ digest, version }) => [digest, version]))
+  const { pending = [] } = index
+  const given = new Map(index.removed.map(({ digest, version }) => [digest, version]))
+  for (const { manifest, version } of pending) given.set(hexOf(manifest), version)
+  const added = new Set(offered.map(({ manifest }) => manifest.digest))
+  index.pending &&= pending.filter(({ manifest }) => !added.has(manifest.digest))
   const [taken, highest] = [new Set<string>(), new Map<string, number>()]
   const take = (one: Entry | Removal): void => {
     taken.add(idOf(one))
     highest.set(one.name, Math.max(one.version, highest.get(one.name) ?? 0))
   }
-  for (const one of [...index.entries, ...index.removed]) take(one)
+  for (const one of [...index.entries, ...index.removed, ...pending]) take(one)
   return offered.map((offer) => {
     const digest = hexOf(offer.manifest)
     let entry = present.get(digest)
     if (entry === undefined) {
-      const free = taken.has(idOf(offer)) ? highest.get(offer.name)! + 1 : offer.version
-      entry = { ...offer, version: removed.get(digest) ?? free, aliases: [] }
+      const isFree = offer.version < UNNUMBERED && !taken.has(idOf(offer))
+      const free = isFree ? offer.version : (highest.get(offer.name) ?? 0) + 1
+      entry = { ...offer, version: given.get(digest) ?? free, aliases: [] }
       index.entries.push(entry)
       present.set(digest, entry)
       take(entry)
@@ -158,6 +189,20 @@ export function addEntries(index: RemoteIndex, offered: readonly Entry[]): Entry
     for (const [alias, at] of offer.aliases) moveAlias(index, entry, alias, at)
     return entry
   })
+}
+
+/** The number of a version whose files may follow later. The same call again changes nothing. */
+export function reserveNumber(index: RemoteIndex, offer: Reservation): number {
+  const [digest, pending] = [hexOf(offer.manifest), index.pending ?? []]
+  const known = [...index.entries, ...pending].find(({ manifest }) => hexOf(manifest) === digest)
+    ?? index.removed.find((one) => one.digest === digest)
+  if (known !== undefined) return known.version
+  // More shards of it have arrived.
+  const before = pending.find((one) => one.isIncomplete === true && idOf(one) === idOf(offer))
+  const version = before?.version ?? 1 + [...index.entries, ...index.removed, ...pending]
+    .reduce((highest, one) => one.name === offer.name ? Math.max(highest, one.version) : highest, 0)
+  index.pending = [...pending.filter((one) => one !== before), { ...offer, version }]
+  return version
 }
 
 /** Leaves out what gc has removed from the bucket, unless an alias has been moved to it since. */

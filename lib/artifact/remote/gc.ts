@@ -12,7 +12,6 @@ import { wallMs } from '../../base/clock.ts'
 import type { Rule } from '../../config/core-rules.ts'
 import { S3_OBJECTS_AT_ONCE } from '../../s3/limits.ts'
 import { S3_INDEX_BYTES_MAX, S3_LOCK_MS, S3_SWEEP_MS, S3_UNNEEDED_MAX, S3_UPLOAD_KEEP_MS } from '../limits.ts'
-import { abortUpload, openUploadsBelow } from '../../s3/multipart.ts'
 import { mapParallel } from '../../s3/parallel.ts'
 import { judge, type Verdict } from '../core-retention.ts'
 import type { GcReport } from '../gc.ts'
@@ -71,10 +70,8 @@ class Collector {
     const freed = isDry ? due : await this.#sweep(due)
     if (!isDry) {
       const notes = waiting.slice(0, S3_UNNEEDED_MAX).map(({ digest, since }) => [digest, since])
-      await store.bucket.put(`${store.prefix}unneeded.json`, JSON.stringify(Object.fromEntries(notes)))
-      for (const upload of await openUploadsBelow(store.bucket, store.blobKey(''))) {
-        if (upload.begun < now - S3_UPLOAD_KEEP_MS) await abortUpload(store.bucket, upload)
-      }
+      await store.bucket.write(`${store.prefix}unneeded.json`, JSON.stringify(Object.fromEntries(notes)))
+      await store.abortUploads(now - S3_UPLOAD_KEEP_MS)
     }
     const until = waiting.reduce((last, { since }) => Math.max(last, since + graceMs), 0) || null
     return { verdicts, frees, freed: totalOf(freed), waiting: { ...totalOf(waiting), until } }
@@ -93,15 +90,16 @@ class Collector {
       if (isNamed) Object.assign(verdict, { keep: [], rule: null })
       if (verdict.keep.length > 0) continue
       going.add(idOf(verdict.version))
-      index.removed.push({ name, version, digest, at: now, who, why: verdict.rule?.text ?? '--assets-of' })
+      const why = verdict.rule?.text ?? '--assets-of'
+      index.removed.push({ name, project: verdict.version.project, version, digest, at: now, who, why })
     }
     index.entries = index.entries.filter((entry) => !going.has(idOf(entry)))
     await this.#markNeeded(index)
     return verdicts
   }
 
-  async #markNeeded({ entries, foreign }: RemoteIndex): Promise<void> {
-    const roots = [...entries.map(({ manifest }) => manifest), ...foreign].map(hexOf)
+  async #markNeeded({ entries, foreign, pending = [] }: RemoteIndex): Promise<void> {
+    const roots = [...[...entries, ...pending].map(({ manifest }) => manifest), ...foreign].map(hexOf)
     const contents = await contentsOf(this.#store, roots, this.#seenManifests)
     for (const digest of contents.keys()) this.#needed.add(digest)
   }

@@ -4,7 +4,10 @@ import { isUri } from '../../record/artifact.ts'
 import { parseManifest, typed, type Descriptor } from '../core-manifest.ts'
 import { blobOf } from '../manifests.ts'
 import type { Registry, Version } from '../registry.ts'
-import { addEntries, hexOf, type Entry } from './core-index.ts'
+import {
+  addEntries, hexOf, reserveNumber, type Entry, type RemoteIndex, type Reservation,
+} from './core-index.ts'
+import { contentsOf } from './read.ts'
 import type { RemoteStore } from './store.ts'
 import type { Uploader } from './uploader.ts'
 
@@ -44,12 +47,14 @@ export function pushMetrics(store: RemoteStore, versions: readonly Version[]): P
   })
 }
 
-/** Resolves to the entries with the numbers that they have in the bucket. */
-export async function pushVersions(uploader: Uploader, offers: readonly Entry[]): Promise<Entry[]> {
+/** Digests with sizes. Configs are among the files. */
+async function blobsOf(
+  parent: string, offers: readonly Entry[],
+): Promise<Record<'files' | 'manifests', Map<string, number>>> {
   const [files, manifests] = [new Map<string, number>(), new Map<string, number>()]
   const queue = new Set(offers.map(({ manifest }) => hexOf(manifest)))
   for (const digest of queue) {
-    const blob = blobOf(uploader.parent, digest)
+    const blob = blobOf(parent, digest)
     const named = parseManifest(blob, digest)
     manifests.set(digest, blob.length)
     for (const next of named.manifests) queue.add(next)
@@ -57,6 +62,55 @@ export async function pushVersions(uploader: Uploader, offers: readonly Entry[])
     // An aggregator must go on taking points while many manifests are read.
     await setImmediate()
   }
+  return { files, manifests }
+}
+
+/** Uploads only the manifests. Resolves to the index, which then has a number for each version. */
+export async function reserveVersions(
+  uploader: Uploader, offers: readonly Reservation[],
+): Promise<RemoteIndex> {
+  const { files, manifests } = await blobsOf(uploader.parent, offers)
+  for (const { config } of offers) manifests.set(config, files.get(config) ?? 0)
+  return uploader.publish(() => uploader.send(manifests), (index) => {
+    for (const offer of offers) reserveNumber(index, offer)
+    return index
+  })
+}
+
+/**
+ * Uploads the files of a numbered version that this machine has, and publishes it if the bucket then has all.
+ * Each machine with a part of it does that, so the last one succeeds.
+ *
+ * @param own The version as this machine has it, with newer aliases and metrics.
+ */
+export async function completeVersion(uploader: Uploader, digest: string, own?: Entry): Promise<boolean> {
+  const { store, parent } = uploader
+  const { index } = await store.read()
+  const isIt = ({ manifest }: Entry): boolean => hexOf(manifest) === digest
+  const offer = own ?? index.pending?.find(isIt)
+  const isKnown = index.entries.some(isIt) || index.removed.some((one) => one.digest === digest)
+  if (offer === undefined) return isKnown
+  const local = own && await blobsOf(parent, [own])
+  const blobs = local ? new Map([...local.files, ...local.manifests]) : await contentsOf(store, [digest])
+  const absent = new Set<string>()
+  return uploader.publish(async () => {
+    absent.clear()
+    await uploader.send(blobs, absent)
+    // Another machine may have sent them meanwhile, and missed ours.
+    if (uploader.sent.contents > 0) await uploader.send(takeOut(absent, blobs), absent)
+  }, (now) => {
+    const tags = [...now.entries, ...now.pending ?? []].find(isIt)?.tags ?? offer.tags
+    if (absent.size === 0) addEntries(now, [{ ...offer, tags }])
+    return absent.size === 0 || isKnown
+  })
+}
+
+const takeOut = (some: Set<string>, blobs: ReadonlyMap<string, number>): Map<string, number> =>
+  new Map([...blobs].filter(([digest]) => some.delete(digest)))
+
+/** Resolves to the entries with the numbers that they have in the bucket. */
+export async function pushVersions(uploader: Uploader, offers: readonly Entry[]): Promise<Entry[]> {
+  const { files, manifests } = await blobsOf(uploader.parent, offers)
   return uploader.publish(async () => {
     await uploader.send(files)
     await uploader.send(manifests)

@@ -2,12 +2,11 @@
 import { createHash } from 'node:crypto'
 import { closeSync, openSync, writeFileSync } from 'node:fs'
 import { S3_OBJECTS_AT_ONCE } from '../../s3/limits.ts'
-import { hasStatus } from '../../s3/core-error.ts'
 import { mapParallel } from '../../s3/parallel.ts'
 import { arranged, type ArtifactFile } from '../core-files.ts'
 import { Staging, type LaidOut } from '../lay-out.ts'
 import type { Version } from '../types.ts'
-import { hexOf, idOf, type Entry, type RemoteIndex } from './core-index.ts'
+import { hexOf, idsOf, inputOf, type Entry, type RemoteIndex } from './core-index.ts'
 import type { RemoteStore } from './store.ts'
 
 /** `configs` keeps what was read for the next call. The result is sorted by name and number. */
@@ -15,14 +14,12 @@ export async function versionsOf(
   store: RemoteStore, index: RemoteIndex, entries: readonly Entry[],
   configs = new Map<string, Partial<Version>>(),
 ): Promise<Version[]> {
-  const ids = new Map(index.entries.map((entry) => [hexOf(entry.manifest), idOf(entry)]))
+  const ids = idsOf(index)
   const versions = await mapParallel(entries, S3_OBJECTS_AT_ONCE, async (entry): Promise<Version> => {
     const { manifest, config, inputs, aliases, ...own } = entry
     const facts = configs.get(config) ?? JSON.parse(String(await store.blob(config))) as Partial<Version>
     configs.set(config, facts)
-    // A local number may belong to another version in the bucket.
-    const used = (facts.used ?? []).map((input) => Object.hasOwn(inputs, input)
-      ? ids.get(inputs[input]!) ?? `${input.split(':')[0]}@sha256:${inputs[input]}` : input)
+    const used = (facts.used ?? []).map((input) => inputOf(input, inputs, ids))
     return {
       type: '', step: null, run: '', key: '', metrics: {}, metadata: {}, ...facts, ...own, used,
       digest: hexOf(manifest), aliases: aliases.map(([alias]) => alias), missing: [], state: 'complete',
@@ -66,14 +63,13 @@ async function fetchFile(store: RemoteStore, file: ArtifactFile, path: string): 
   const out = openSync(path, 'wx')
   let left = file.size!
   try {
-    await store.bucket.download(store.blobKey(digest), (piece) => {
+    const isFound = await store.bucket.stream(store.blobKey(digest), (piece) => {
       left -= piece.length
       if (left < 0) throw store.damaged(digest)
       hash.update(piece)
       writeFileSync(out, piece)
     })
-  } catch (error) {
-    throw hasStatus(error, 404) ? store.damaged(digest) : error
+    if (!isFound) throw store.damaged(digest)
   } finally {
     closeSync(out)
   }

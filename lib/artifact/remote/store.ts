@@ -4,51 +4,85 @@
  * Invariants: the index is only replaced under `If-Match`, so no writer loses the change of another; every
  * blob that is read is checked against its digest.
  */
-import { sleep, wallMs } from '../../base/clock.ts'
+import { sleep } from '../../base/clock.ts'
 import { messageOf, RankzeroError } from '../../base/errors.ts'
 import { S3_OBJECTS_AT_ONCE, S3_RETRY_MS } from '../../s3/limits.ts'
 import { S3_INDEX_BYTES_MAX, S3_INDEX_TRIES } from '../limits.ts'
 import { sha256Of } from '../../s3/connection.ts'
-import { openBucket, parseS3Uri, type Bucket, type BucketOptions } from '../../s3/index.ts'
+import { FolderStore } from '../../s3/folder.ts'
+import { Bucket, openBucket, parseS3Uri, type BucketOptions } from '../../s3/index.ts'
+import { abortUpload, openUploadsBelow } from '../../s3/multipart.ts'
+import type { ObjectStore } from '../../s3/object-store.ts'
 import { mapParallel } from '../../s3/parallel.ts'
 import { parseManifest, type Manifest } from '../core-manifest.ts'
 import { checkConditions, learnEtagForm } from './conditions.ts'
 import { emptyIndex, indexText, parseIndex, type RemoteIndex } from './core-index.ts'
 
 /** Takes `s3://bucket/prefix`, and makes no call yet. @throws RankzeroError USAGE. */
-export function openRemote(uri: string, env: NodeJS.ProcessEnv, options?: BucketOptions): RemoteStore {
+export function openRemote(
+  uri: string, env: NodeJS.ProcessEnv, options?: BucketOptions,
+): RemoteStore<Bucket> {
   const { bucket, key } = parseS3Uri(uri)
   const prefix = key.split('/').filter((part) => part !== '').map((part) => `${part}/`).join('')
   return new RemoteStore(openBucket(bucket, env, options), prefix)
 }
 
-export class RemoteStore {
-  readonly bucket: Bucket
+/** Also takes the path of a downloaded prefix. */
+export const openRemoteOrCopy = (uri: string, env: NodeJS.ProcessEnv, options?: BucketOptions): RemoteStore =>
+  uri.startsWith('/') ? new RemoteStore(new FolderStore(uri), '') : openRemote(uri, env, options)
+
+/** What outlives a single call. */
+class Memory {
+  /** Projects by the digest of a config, for entries of earlier releases. */
+  readonly projects = new Map<string, string>()
+  /** The last upload of each blob that is under way. */
+  readonly uploads = new Map<string, Promise<void>>()
+  /** Of each unfinished blob, how far each stage has ever come. A retry that ends earlier is no progress. */
+  readonly reached = new Map<string, Map<string, number>>()
+}
+
+export class RemoteStore<Store extends ObjectStore = ObjectStore> {
+  readonly bucket: Store
   /** It is empty, or ends with a slash. */
   readonly prefix: string
-  /** Projects by the digest of a config, for entries of earlier releases. */
-  readonly #projects: Map<string, string>
+  readonly memory: Memory
 
-  constructor(bucket: Bucket, prefix: string, projects = new Map<string, string>()) {
-    this.#projects = projects
+  constructor(bucket: Store, prefix: string, memory = new Memory()) {
+    this.memory = memory
     this.bucket = bucket
     this.prefix = prefix
   }
 
-  get uri(): string { return `s3://${this.bucket.name}/${this.prefix}`.slice(0, -1) }
+  get uri(): string { return `${this.bucket.url}/${this.prefix}`.slice(0, -1) }
 
   /** The clock of the server, in ms since the epoch, which all writers have in common. */
-  now(): number { return wallMs() + (this.bucket.connection.client?.skewMs ?? 0) }
+  now(): number { return this.bucket.now() }
 
   blobKey(digest: string): string { return `${this.prefix}blobs/sha256/${digest}` }
 
   /** The same store and connections, for calls that end when the signal is aborted. */
   withSignal(signal: AbortSignal): RemoteStore {
-    return new RemoteStore(this.bucket.withSignal(signal), this.prefix, this.#projects)
+    return new RemoteStore(this.bucket.withSignal(signal), this.prefix, this.memory)
   }
 
   /** Writes `oci-layout`. @throws RankzeroError STORAGE if the server ignores conditions. */
-  prepare(): Promise<void> { return checkConditions(this) }
+  prepare(): Promise<void> { return this.#onS3(checkConditions) }
+
+  /** After a conditional write was refused although the object is unchanged. */
+  learnEtagForm(): Promise<void> { return this.#onS3(learnEtagForm) }
+
+  /** Frees the parts of uploads that began before this time and never ended. */
+  abortUploads(before: number): Promise<void> {
+    return this.#onS3(async ({ bucket }) => {
+      for (const upload of await openUploadsBelow(bucket, this.blobKey(''))) {
+        if (upload.begun < before) await abortUpload(bucket, upload)
+      }
+    })
+  }
+
+  async #onS3(work: (store: RemoteStore<Bucket>) => Promise<void>): Promise<void> {
+    if (this.bucket instanceof Bucket) await work(new RemoteStore(this.bucket, this.prefix))
+  }
 
   /** `etag` is null if nothing has been pushed yet. */
   async read(): Promise<{ index: RemoteIndex; etag: string | null }> {
@@ -57,14 +91,14 @@ export class RemoteStore {
     const index = parseIndex(found.bytes.toString(), `${this.uri}/index.json`)
     const old = index.entries.filter((entry) => !Object.hasOwn(entry, 'project'))
     await mapParallel(old, S3_OBJECTS_AT_ONCE, async (entry) => {
-      entry.project = this.#projects.get(entry.config) ?? await this.#projectIn(entry.config)
+      entry.project = this.memory.projects.get(entry.config) ?? await this.#projectIn(entry.config)
     })
     return { index, etag: found.etag }
   }
 
   async #projectIn(config: string): Promise<string> {
     const { project = '' } = JSON.parse(String(await this.blob(config))) as { project?: string }
-    this.#projects.set(config, project)
+    this.memory.projects.set(config, project)
     return project
   }
 
@@ -82,7 +116,7 @@ export class RemoteStore {
     for (let tries = 1; tries <= S3_INDEX_TRIES; tries++) {
       const { index, etag } = await this.read()
       // The last write failed although nobody has changed the index.
-      if (etag !== null && etag === refused) await learnEtagForm(this)
+      if (etag !== null && etag === refused) await this.learnEtagForm()
       refused = etag
       const before = indexText(index)
       const result = await change(index)
@@ -118,7 +152,7 @@ export class RemoteStore {
 
   damaged(digest: string): RankzeroError {
     return new RankzeroError('DAMAGED',
-      `s3://${this.bucket.name}/${this.blobKey(digest)} is missing or does not match its digest`,
+      `${this.bucket.url}/${this.blobKey(digest)} is missing or does not match its digest`,
       'delete that object, then run rankzero artifacts push where the version was created',
       { detail: { digest } })
   }

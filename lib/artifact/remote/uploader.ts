@@ -1,22 +1,22 @@
 /**
  * Sends the blobs of a local store that a bucket lacks, and then publishes them in its index.
  *
- * Invariants: a blob is checked against its digest before any of it is sent; the index only names blobs that
- * were seen in the bucket after gc last deleted anything.
+ * Invariants: a blob is checked against its digest before its last part is sent; the index only names blobs
+ * that were seen in the bucket after gc last deleted anything.
  */
 import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { sleep } from '../../base/clock.ts'
 import { messageOf, RankzeroError } from '../../base/errors.ts'
-import { S3_LOCK_POLL_MS, S3_OBJECTS_AT_ONCE } from '../../s3/limits.ts'
+import { S3_LOCK_POLL_MS, S3_OBJECTS_AT_ONCE, S3_SMALL_AT_ONCE } from '../../s3/limits.ts'
+import type { Part } from '../../s3/object-store.ts'
 import {
   S3_CHUNK_BYTES, S3_LISTED_PER_HEAD, S3_LIST_FROM_BLOBS, S3_PARTS_MAX, S3_PARTS_WANTED, S3_PART_BYTES,
   S3_PART_BYTES_GROWN,
 } from '../limits.ts'
 import type { Payload } from '../../s3/index.ts'
-import { putInParts } from '../../s3/multipart.ts'
 import { mapParallel } from '../../s3/parallel.ts'
-import { contentPath, storeOf, type Content } from '../index.ts'
+import { contentPath, isThere, storeOf, type Content } from '../index.ts'
 import { removeStamp } from '../usage.ts'
 import type { RemoteIndex } from './core-index.ts'
 import type { RemoteStore } from './store.ts'
@@ -32,14 +32,11 @@ export const lockedError = (uri: string, until: number): RankzeroError => new Ra
   `rankzero artifacts gc is deleting files in ${uri}`,
   `wait for gc to finish; if it was killed, its lock expires at ${new Date(until).toISOString()}`)
 
-/** The last upload of each blob that is under way, by connection. */
-const underWay = new WeakMap<object, Map<string, Promise<void>>>()
-
 /** A run may log one file as an asset and in a version. The second upload waits, and then finds the blob. */
-async function inTurn({ bucket }: RemoteStore, digest: string, upload: () => Promise<void>): Promise<void> {
-  const uploads = underWay.get(bucket.connection) ?? new Map<string, Promise<void>>()
+async function inTurn({ memory }: RemoteStore, digest: string, upload: () => Promise<void>): Promise<void> {
+  const { uploads } = memory
   const own = uploads.get(digest)?.then(upload, upload) ?? upload()
-  underWay.set(bucket.connection, uploads.set(digest, own))
+  uploads.set(digest, own)
   try {
     await own
   } finally {
@@ -52,6 +49,8 @@ export class Uploader {
   /** The parent of the run directories, which has the local store. */
   readonly parent: string
   readonly sent = { contents: 0, bytes: 0 }
+  /** Like `onProgress`, but not for what a failed attempt has done before. */
+  onAdvance = (_bytes: number): void => {}
   readonly #events: UploadEvents
   /** Blobs that the index names as damaged, and whether they have been replaced. */
   #damaged = new Map<string, boolean>()
@@ -82,11 +81,14 @@ export class Uploader {
     }
   }
 
-  /** Takes digests with sizes. @throws RankzeroError DAMAGED for a local file, and S3Error. */
-  async send(blobs: ReadonlyMap<string, number>): Promise<void> {
+  /**
+   * Takes digests with sizes. @throws RankzeroError DAMAGED for a local file, and S3Error.
+   * @param absent Gets the blobs that neither the bucket nor this machine has. Without it, they are an error.
+   */
+  async send(blobs: ReadonlyMap<string, number>, absent?: Set<string>): Promise<void> {
     const { store } = this
     const { sizes, isComplete } = await this.#list(blobs)
-    await mapParallel([...blobs], S3_OBJECTS_AT_ONCE, ([sha256, size]) => inTurn(store, sha256, async () => {
+    const sendOne = ([sha256, size]: [string, number]): Promise<void> => inTurn(store, sha256, async () => {
       const key = store.blobKey(sha256)
       // Another run may have sent a large file since the listing.
       const mustAsk = !isComplete || size > S3_PART_BYTES
@@ -94,13 +96,44 @@ export class Uploader {
       this.#progress()
       const isDamaged = this.#damaged.has(sha256)
       if (stored === size && !isDamaged) return
-      const parts = await this.#partsOf({ sha256, size })
-      if (parts.length > 1) await putInParts(store.bucket, key, parts, () => { this.#progress() }, isDamaged)
+      if (absent !== undefined && !isThere(this.parent, { sha256, size })) {
+        absent.add(sha256)
+        return
+      }
+      const parts = this.#partsOf({ sha256, size })
+      if (parts.length > 1) await store.bucket.writeParts(key, parts, () => this.#worked(), isDamaged)
       // An object of another size is damaged, and is replaced.
-      else await store.bucket.put(key, parts[0]!, stored === undefined ? null : undefined)
+      else await store.bucket.write(key, await parts[0]!.read(), stored === undefined ? null : undefined)
       if (isDamaged) this.#damaged.set(sha256, true)
       this.sent.contents++
-    }))
+      store.memory.reached.delete(sha256)
+      this.onAdvance(0)
+    })
+    const isSmall = ([, size]: [string, number]): boolean => size <= S3_CHUNK_BYTES
+    await mapParallel([...blobs].filter(isSmall), S3_SMALL_AT_ONCE, sendOne)
+    await mapParallel([...blobs].filter((blob) => !isSmall(blob)), S3_OBJECTS_AT_ONCE, sendOne)
+  }
+
+  #worked(): void {
+    this.#progress()
+    this.onAdvance(0)
+  }
+
+  /** Counts the bytes of one pass over a part of a blob. */
+  #counter(digest: string, stage: 'hash' | 'send', start: number): (bytes: number) => void {
+    const { reached } = this.store.memory
+    const marks = reached.get(digest) ?? new Map<string, number>()
+    reached.set(digest, marks)
+    let done = 0
+    return (bytes) => {
+      const sent = stage === 'send' ? bytes : 0
+      this.#progress(sent)
+      done += bytes
+      // Hashing a large file again takes longer than a stall may last.
+      if (done <= (marks.get(stage + start) ?? 0) && (sent > 0 || start < S3_PART_BYTES_GROWN)) return
+      marks.set(stage + start, done)
+      this.onAdvance(sent)
+    }
   }
 
   #progress(bytes = 0): void {
@@ -122,29 +155,32 @@ export class Uploader {
     return { sizes, isComplete: left > 0 }
   }
 
-  /** Reads the file once, because S3 wants the checksum of a part before its bytes. */
-  async #partsOf(content: Content): Promise<Payload[]> {
+  /** S3 wants the checksum of a part before its bytes, so each is hashed while earlier ones are sent. */
+  #partsOf(content: Content): Part[] {
     const path = contentPath(this.parent, content)
     const wanted = Math.min(S3_PART_BYTES_GROWN, content.size / S3_PARTS_WANTED)
     const partBytes = Math.ceil(Math.max(S3_PART_BYTES, wanted, content.size / S3_PARTS_MAX))
     const whole = createHash('sha256')
-    const parts: Payload[] = []
-    for (let start = 0; start === 0 || start < content.size; start += partBytes) {
+    const read = async (start: number, length: number): Promise<Payload> => {
       this.store.bucket.signal?.throwIfAborted()
-      const length = Math.min(partBytes, content.size - start)
       const hash = length === content.size ? null : createHash('sha256')
-      for await (const chunk of readRange(path, start, length, () => { this.#progress() })) {
+      const chunks = (stage: 'hash' | 'send'): AsyncGenerator<Buffer> =>
+        readRange(path, start, length, this.#counter(content.sha256, stage, start))
+      for await (const chunk of chunks('hash')) {
         whole.update(chunk)
         hash?.update(chunk)
       }
-      parts.push({
-        length, sha256: hash?.digest('hex') ?? content.sha256,
-        chunks: () => readRange(path, start, length, (bytes) => { this.#progress(bytes) }),
-      })
+      if (start + length < content.size || whole.digest('hex') === content.sha256) {
+        return { length, sha256: hash?.digest('hex') ?? content.sha256, chunks: () => chunks('send') }
+      }
+      removeStamp(storeOf(this.parent), content.sha256)
+      throw unreadable(path, 'its content does not match its digest')
     }
-    if (whole.digest('hex') === content.sha256) return parts
-    removeStamp(storeOf(this.parent), content.sha256)
-    throw unreadable(path, 'its content does not match its digest')
+    let last: Promise<Payload> | undefined
+    return Array.from({ length: Math.max(1, Math.ceil(content.size / partBytes)) }, (_, i) => {
+      const length = Math.min(partBytes, content.size - i * partBytes)
+      return { length, read: () => last = Promise.resolve(last).then(() => read(i * partBytes, length)) }
+    })
   }
 }
 

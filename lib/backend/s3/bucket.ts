@@ -1,70 +1,83 @@
 /** The backend that every run in a bucket has. It uploads media and artifacts; lib/bucket does the rest. */
 import { basename, dirname } from 'node:path'
-import { isThere } from '../../artifact/index.ts'
+import { digestReference } from '../../artifact/core-names.ts'
 import { ASSET_BATCH_BYTES, ASSET_SEND_MS } from '../../artifact/limits.ts'
-import { hexOf } from '../../artifact/remote/core-index.ts'
+import { openRegistry } from '../../artifact/registry.ts'
+import { completeVersion, offersOf } from '../../artifact/remote/push.ts'
+import type { Uploader } from '../../artifact/remote/uploader.ts'
 import { ARTIFACTS_FOLDER, bucketUrlOf, isBucketRun, MEDIA_FOLDER } from '../../base/bucket-dir.ts'
+import { wallMs } from '../../base/clock.ts'
 import { contentOfAsset } from '../../record/index.ts'
 import type { Driver } from '../driver.ts'
-import type { Outcome, StreamAsset, Writer } from '../port.ts'
-import { VersionWriter } from '../version-writer.ts'
+import type { StreamAsset, StreamVersion } from '../port.ts'
+import { MEDIA_AT_ONCE, OTHER_NODE_MS } from './limits.ts'
 import { BucketSink } from './sink.ts'
+import { StorageWriter, type Kind } from './storage-writer.ts'
 
-/** A machine that was lost cannot send it later, so nothing waits for it. */
-const notHere = (what: string): Outcome => ({
-  is: 'refused',
-  message: `${what}, and was not uploaded from there`,
-})
+const can = { bytesMax: ASSET_BATCH_BYTES, ageMs: 0, amends: true, sendMs: ASSET_SEND_MS }
+const assetOf = (line: string): StreamAsset => JSON.parse(line) as StreamAsset
 
-function mediaWriter(sink: BucketSink, parent: string): Writer<StreamAsset> {
-  return {
-    can: { rowsMax: 1, bytesMax: ASSET_BATCH_BYTES, ageMs: 0, amends: true, sendMs: ASSET_SEND_MS },
-    encode: (asset) => ({ data: Buffer.from(JSON.stringify(asset)), values: 1 }),
-    pack: (parts) => Buffer.concat(parts),
-    progress: () => ({ bytes: sink.sentBytes, aside: 0 }),
-    open: sink.open,
-    end: sink.open,
-    write(data, signal) {
-      const asset = JSON.parse(Buffer.from(data).toString()) as StreamAsset
-      const content = contentOfAsset(asset)
-      if (content === null) return sink.open()
-      return sink.attempt(signal, async (uploader) => {
-        const { store } = uploader
-        if (isThere(parent, content)) await uploader.send(new Map([[content.sha256, content.size]]))
-        else if ((await store.bucket.head(store.blobKey(content.sha256))) === null) {
-          return notHere(`${asset.name} was logged on ${asset.host}`)
-        }
-        return { is: 'done' }
-      })
-    },
+const MEDIA: Kind<StreamAsset> = {
+  can: { ...can, rowsMax: MEDIA_AT_ONCE },
+  lineOf: (asset) => JSON.stringify(asset),
+  nameOf: (line) => `${assetOf(line).name} from ${assetOf(line).host}`,
+  isOnItsWay: (line) => Math.abs(wallMs() - assetOf(line).time) < OTHER_NODE_MS,
+  async send(uploader, lines) {
+    const [contents, absent] = [
+      lines.flatMap((line) => contentOfAsset(assetOf(line)) ?? []),
+      new Set<string>(),
+    ]
+    await uploader.send(new Map(contents.map(({ sha256, size }) => [sha256, size])), absent)
+    return lines.filter((line) => absent.has(assetOf(line).sha256 ?? ''))
+  },
+}
+
+const VERSIONS: Kind<StreamVersion> = {
+  can: { ...can, rowsMax: 1 },
+  lineOf: ({ name, version, digest }) => `${name}:${version}@${digest}`,
+  nameOf: (line) => line.slice(0, line.indexOf('@')),
+  isOnItsWay: () => false,
+  async send(uploader, lines) {
+    const absent = []
+    for (const line of lines) if (!(await sendVersion(uploader, line))) absent.push(line)
+    return absent
+  },
+}
+
+function sendVersion(uploader: Uploader, line: string): Promise<boolean> {
+  const [name = '', , digest = ''] = line.split(/[:@]/)
+  const registry = openRegistry(uploader.parent, { make: false })
+  try {
+    const version = registry.find(digestReference(name, digest))
+    return completeVersion(uploader, digest, offersOf(registry, version === null ? [] : [version])[0])
+  } finally {
+    registry.close()
   }
 }
 
 export const driver: Driver = {
-  place: () => ({}),
-  open(_, { connect }, dir) {
-    const [run, parent] = [basename(dir), dirname(dir)]
+  place: ({ run }) => ({ run }),
+  open({ run }, { connect }, dir) {
+    const parent = dirname(dir)
     const base = { name: 'bucket', rows: null, announce: () => {}, status: () => true }
     if (!isBucketRun(dir)) return base
     const sinkOf = (folder: string): BucketSink => {
       const url = `${bucketUrlOf(parent)}/${folder}`
-      return new BucketSink({ url, currentUrl: url, run, parent, env: process.env, connect })
-    }
-    const [media, versions] = [sinkOf(MEDIA_FOLDER), sinkOf(ARTIFACTS_FOLDER)]
-    const ifAbsent = (digest: string, signal: AbortSignal): Promise<Outcome> =>
-      versions.attempt(signal, async ({ store }) => {
-        const isStored = (await store.read()).index.entries.some(({ manifest }) => hexOf(manifest) === digest)
-        return isStored ? { is: 'done' } : notHere('it was logged on another machine')
+      return new BucketSink({
+        url,
+        currentUrl: url,
+        run: run ?? basename(dir),
+        parent,
+        env: process.env,
+        connect,
       })
+    }
+    const sinks = [sinkOf(MEDIA_FOLDER), sinkOf(ARTIFACTS_FOLDER)] as const
     return {
       ...base,
-      assets: mediaWriter(media, parent),
-      versions: new VersionWriter(versions, parent, ifAbsent),
-      use: () => ({ fault: '', warning: versions.warning, calls: null }),
-      close() {
-        media.close()
-        versions.close()
-      },
+      assets: new StorageWriter(sinks[0], MEDIA),
+      versions: new StorageWriter(sinks[1], VERSIONS, (signal) => sinks[1].finish(signal)),
+      close: () => sinks.forEach((sink) => sink.close()),
     }
   },
 }

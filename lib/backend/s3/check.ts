@@ -3,6 +3,7 @@ import { openRemote, type RemoteStore } from '../../artifact/remote/store.ts'
 import { RankzeroError } from '../../base/errors.ts'
 import type { Connect } from '../../http/index.ts'
 import { noBucketError } from '../../s3/core-address.ts'
+import type { Bucket } from '../../s3/index.ts'
 import type { BackendCheck, Finding } from '../port.ts'
 
 /** Reads the index, and tries conditional writes with the file `oci-layout`, which every push writes, too. */
@@ -28,10 +29,10 @@ interface Result {
 }
 
 async function examine(
-  url: string, connect: Connect, probe: (store: RemoteStore, result: Result) => Promise<void>,
+  url: string, connect: Connect, probe: (store: RemoteStore<Bucket>, result: Result) => Promise<void>,
 ): Promise<BackendCheck> {
   const result: Result = { facts: { bucket: url || null, server: null, versions: null }, findings: [] }
-  let store: RemoteStore | undefined
+  let store: RemoteStore<Bucket> | undefined
   try {
     if (url === '') throw noBucketError()
     store = openRemote(url, process.env, { connect })

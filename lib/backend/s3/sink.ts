@@ -5,6 +5,7 @@ import type { Uploader } from '../../artifact/remote/uploader.ts'
 import { RankzeroError } from '../../base/errors.ts'
 import type { Connect } from '../../http/index.ts'
 import { HTTP_MEND_MS } from '../../http/limits.ts'
+import type { Bucket } from '../../s3/index.ts'
 import { S3_LOCK_POLL_MS } from '../../s3/limits.ts'
 import type { CallsStatus } from '../../record/run-status.ts'
 import { noBucketError } from '../../s3/core-address.ts'
@@ -26,9 +27,11 @@ interface Options {
 
 export class BucketSink implements VersionSink {
   sentBytes = 0
+  /** The same without what was sent again. */
+  advanced = 0
   warning = ''
   readonly #options: Options
-  #store: RemoteStore | null = null
+  #store: RemoteStore<Bucket> | null = null
   #isPrepared = false
 
   constructor(options: Options) {
@@ -93,12 +96,13 @@ export class BucketSink implements VersionSink {
       const store = (this.#store ??= openRemote(url, env, { connect })).withSignal(signal)
       if (!this.#isPrepared) await store.prepare()
       this.#isPrepared = true
-      const outcome = await push(new Uploader(store, parent, {
+      const uploader = new Uploader(store, parent, {
         // Delivery gives up when this number stands still, so work that sends nothing counts as one byte.
         onProgress: (bytes) => { this.sentBytes += bytes || 1 },
         onLocked: (error) => { throw error },
-      }))
-      return outcome ?? { is: 'done' }
+      })
+      uploader.onAdvance = (bytes) => { this.advanced += bytes || 1 }
+      return await push(uploader) ?? { is: 'done' }
     } catch (error) {
       if (error instanceof S3Error && error.reason === 'NoSuchBucket' && !['', url].includes(currentUrl)) {
         if (this.#options.url === url) {

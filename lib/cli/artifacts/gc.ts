@@ -95,13 +95,13 @@ function inStore(flags: Flags): Result {
 /** A bucket has no strays: its index names all that is needed. */
 async function inBucket(flags: Flags): Promise<Result> {
   const { collectRemote } = await import('../../artifact/remote/gc.ts')
+  const { inRunsBucket } = await import('./gc-bucket.ts')
   const options = {
     rules: rulesOf(flags).map(parseRule), graceMs: graceOf(flags, []), assetsOf: flags.assetsOf ?? [],
     who: whoAmI(), isDry: flags.dryRun === true, project: projectOf(flags),
   }
-  const report = await withRemote(remoteUrlOf(flags), commandSources(), (store) =>
-    collectRemote(store, options))
-  return [report, new Map()]
+  if (flags.remote === undefined) return [await inRunsBucket(dirOf(flags), options), new Map()]
+  return [await withRemote(flags.remote, commandSources(), (one) => collectRemote(one, options)), new Map()]
 }
 
 function act(

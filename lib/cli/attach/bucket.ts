@@ -1,21 +1,27 @@
 /** Brings the run that a job continues from its bucket, and waits until its last holder has stopped. */
+import { readEndpoint, readStatus } from '../../backend/local.ts'
 import { monotonicMs, sleep } from '../../base/clock.ts'
 import { messageOf, RankzeroError } from '../../base/errors.ts'
 import { BUCKET_COMMIT_MS, BUCKET_SILENT_MS } from '../../base/limits.ts'
 import { say } from '../../base/terminal.ts'
 import { fetchHeads } from '../../bucket/downloads.ts'
-import { hostOf, isLive, readHead, type StoredHead } from '../../bucket/heads.ts'
+import { guestDirectory } from '../../bucket/guest.ts'
+import { hostOf, isLive, readHead } from '../../bucket/heads.ts'
+import { announceJob } from '../../bucket/inbox.ts'
 import { claimKey, headsByKey } from '../../bucket/keys.ts'
-import { KEY_POLL_MS, URGENT_COMMIT_MS } from '../../bucket/limits.ts'
+import { KEY_POLL_MS, URGENT_COMMIT_MS, START_MS } from '../../bucket/limits.ts'
 import { isLasting, withStore, type RunStore } from '../../bucket/store.ts'
+import { within } from '../../bucket/uploader.ts'
 import { isServedHere, showRun } from '../../bucket/views.ts'
 import { isBucketView, type Head } from '../../ledger/bucket-head.ts'
-import { trustRun } from '../../ledger/fetcher.ts'
+import { sourceOfRun } from '../../ledger/source.ts'
 import { collision } from '../../lock/index.ts'
 import { LedgerStatus } from '../../query/status/status-of-ledger.ts'
 import type { FoundRun } from '../../reader/find-run.ts'
+import { DEFAULT_ROLE } from '../../record/index.ts'
+import type { RunStatus } from '../../record/run-status.ts'
 import { ATTACH_BUCKET_MS } from '../limits.ts'
-import { projectOf } from './find.ts'
+import { findByKey, projectOf } from './find.ts'
 import { matchingLaunch } from './launch.ts'
 import type { Caller } from './types.ts'
 
@@ -43,7 +49,6 @@ export function withBucket<T>(caller: Caller, work: (bucket: InBucket) => Promis
 export class InBucket {
   readonly #store: RunStore
   readonly #caller: Caller
-  #heads = new Map<string, StoredHead | null>()
 
   constructor(store: RunStore, caller: Caller) {
     this.#store = store
@@ -52,14 +57,38 @@ export class InBucket {
 
   /** Updates the local views of the runs that the key may mean. */
   async fetchByKey(key: string, except: string | null): Promise<void> {
+    await this.#store.checkServer()
     const heads = await headsByKey(this.#store, key, except)
     if (heads === null) await this.fetchAll()
     for (const [run, stored] of heads ?? []) showRun(this.#store, run, stored, say)
-    this.#heads = heads ?? this.#heads
+    // The prefix may have been emptied by other means than `rankzero rm`.
+    for (const asked = new Set(heads?.keys()); ;) {
+      const unknown = [...findByKey(this.#caller, except).values()].find(({ run }) => !asked.has(run))
+      if (unknown === undefined) return
+      asked.add(unknown.run)
+      await fetchHeads(this.#store, unknown.run, say)
+    }
   }
 
   async fetchAll(): Promise<void> {
     await fetchHeads(this.#store, null, say)
+  }
+
+  /** For a job that resumes nothing, which an outage must not stop. */
+  async verify(): Promise<void> {
+    await within(START_MS, this.#store.verify()).catch((error: unknown) => {
+      if (isLasting(error)) throw error
+    })
+  }
+
+  /** The caller's own run directory if it logs to the run as a guest, with the status of the run. */
+  asGuest({ run, dir }: FoundRun): (FoundRun & { of: RunStatus }) | null {
+    const [{ role, meeting, resume }, of] = [this.#caller, readStatus(dir)]
+    if (of === null || role === DEFAULT_ROLE || resume === 'never') return null
+    const isMain = of.roles?.some((one) => one.role === role && one.main) === true
+    // Its agent is the one of the job that holds the run.
+    const isOfHolder = isServedHere(dir) && readEndpoint(dir)?.meeting === meeting
+    return isMain || isOfHolder ? null : { run, dir: guestDirectory(this.#store.parent, of, role), of }
   }
 
   /** Claims the key for a new run. */
@@ -82,7 +111,7 @@ export class InBucket {
       if (!isOwn) throw error
       say(`cannot update run ${found.run}, so its last step may be too low on this node: ${messageOf(error)}`)
     }
-    trustRun(found.dir)
+    sourceOfRun(found.dir).trust(found.run)
     // The aggregator then finds on disk what it needs, and an outage is retried here.
     if (!isOwn && !this.#caller.isRemote && isBucketView(found.dir)) new LedgerStatus(found.dir).read()
   }
@@ -90,14 +119,17 @@ export class InBucket {
   async #wait(found: FoundRun): Promise<void> {
     const [store, { isRemote, onCollision }] = [this.#store, this.#caller]
     let first: Head | undefined
-    for (let stored = this.#heads.get(found.run), isTold = false; ; stored = undefined) {
-      if (stored === undefined) {
-        stored = await readHead(store, found.run)
-        showRun(store, found.run, stored, say)
-      }
+    for (let isTold = false; ;) {
+      if (!isRemote) await announceJob(store, found.run)
+      const stored = await readHead(store, found.run)
+      showRun(store, found.run, stored, say)
       const head = stored?.head?.header
       if (head?.unfinished === 'rm') throw partlyDeleted(found.run)
       if (head === undefined || !isBucketView(found.dir) || !isLive(store, head)) return
+      if (head.isBrief === true) {
+        await sleep(URGENT_COMMIT_MS)
+        continue
+      }
       first ??= head
       const hasCommitted = head.at !== first.at
       if (isRemote && this.#isOwnJob(found, hasCommitted, store.now() - first.at)) return

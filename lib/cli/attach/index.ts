@@ -44,6 +44,7 @@ async function attachTo(caller: Caller, opened: Opened | null, bucket: InBucket 
   if (caller.stage !== undefined) return { ...none, ...(await attachStage(caller, caller.stage, bucket)) }
   const { found, provisional } = await choose(caller, opened, bucket)
   if (found === null) {
+    if (resume === null) await bucket?.verify()
     if (caller.isRemote && provisional === undefined && bucket === null) warnUnseen(caller)
     return { ...none, ...(provisional && { provisional }) }
   }
@@ -64,8 +65,9 @@ async function attachTo(caller: Caller, opened: Opened | null, bucket: InBucket 
     )
   }
   try {
-    if (resume !== 'never' || isOwn) await bucket?.awaitTurn(found, isOwn)
-    const { resumed, lastStep, continuation, at } = await admit(found, caller, isOwn, check)
+    const guest = isOwn ? null : (bucket?.asGuest(found) ?? null)
+    if (guest === null && (resume !== 'never' || isOwn)) await bucket?.awaitTurn(found, isOwn)
+    const { resumed, lastStep, continuation, at } = await admit(guest ?? found, caller, isOwn, check)
     const isStaged = !isOwn && resumed && (await hasStages(found, caller, bucket))
     const stagesSince = isOwn ? opened.attached?.stagesSince : isStaged ? at : undefined
     const answer = {
@@ -73,7 +75,11 @@ async function attachTo(caller: Caller, opened: Opened | null, bucket: InBucket 
       ...found,
       lastStep,
       continuation,
-      served: look(found).isServed,
+      served: look(guest ?? found).isServed,
+      ...(guest && {
+        dir: guest.dir,
+        meeting: sha256(`guest\0${meeting}\0${found.run}\0${caller.role}`).slice(0, 32),
+      }),
       ...(stagesSince !== undefined && { stagesSince }),
       ...(provisional && { provisional }),
     }
@@ -82,7 +88,7 @@ async function attachTo(caller: Caller, opened: Opened | null, bucket: InBucket 
     if (opened.attached === null && look(opened).status?.members.length === 0) {
       writeJson(unusedPath(opened.dir), { resumed: found.dir, role: caller.role } satisfies Unused)
     }
-    return { ...answer, resumed, meeting: sha256(`resume\0${meeting}\0${found.run}`).slice(0, 32) }
+    return { ...answer, resumed, meeting: sha256(`resume\0${answer.meeting}\0${found.run}`).slice(0, 32) }
   } catch (error) {
     const errno = fullDiskOf(error)
     if (errno !== null && !isOwn && hasData(found, caller.place)) {

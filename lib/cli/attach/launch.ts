@@ -3,7 +3,7 @@
  * and writes down what it found. The other ranks read that, so all get the same answer however late they are.
  */
 import { randomBytes } from 'node:crypto'
-import { mkdirSync } from 'node:fs'
+import { mkdirSync, existsSync, writeFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { dirname, join } from 'node:path'
@@ -14,7 +14,7 @@ import { writersMode } from '../../base/files.ts'
 import { say } from '../../base/terminal.ts'
 import { procStart } from '../../journal/index.ts'
 import { RESUME_MODES } from '../../launch/attach.ts'
-import { isBucketView } from '../../ledger/bucket-head.ts'
+import { isBucketView, cachePath, yieldPath } from '../../ledger/bucket-head.ts'
 import { KEY_FREE_MS } from '../../lock/limits.ts'
 import { readJson, writeJson } from '../../lock/meeting.ts'
 import { sha256 } from '../../rank/sha256.ts'
@@ -94,7 +94,7 @@ export function isTakenByOther(found: FoundRun, caller: Caller): boolean {
  * run existed, and may throw. @throws RankzeroError COLLISION, LOCK_HELD.
  */
 export function admit(
-  found: FoundRun,
+  found: FoundRun & { of?: RunStatus },
   caller: Caller,
   isOwn: boolean,
   check: (exists: boolean) => void,
@@ -131,6 +131,8 @@ export function admit(
     check(resumed)
     if (resumed) await deliverLeftovers(found, caller.place, isOwn ? caller.meeting : null)
     const status = resumed ? await currentStatus(found) : look(found).status
+    // The directory of a guest has only the jobs of its role on this machine.
+    const whole = found.of ?? status
     const launch: Launch = {
       id: randomBytes(8).toString('hex'),
       group: groupOf(caller),
@@ -143,8 +145,8 @@ export function admit(
       resumed,
       // Its steps are those of the ranks that have begun before it.
       lastStep:
-        !resumed && before === null && isAwaitedRank(status, caller) ? null : lastStepOf(status, caller.role),
-      continuation: continuationOf(status, caller, before),
+        !resumed && before === null && isAwaitedRank(status, caller) ? null : lastStepOf(whole, caller.role),
+      continuation: continuationOf(whole, caller, before),
     }
     mkdirSync(join(dir, launch.id))
     takeSeat(launch)
@@ -256,6 +258,8 @@ async function awaitTurn(found: FoundRun, caller: Caller, before: Launch | null)
       const isIdle = seen.isServed && seen.live.length === 0 && (seen.status?.members.length ?? 0) > 0
       const patience = seen.status?.state === 'live' ? ATTACH_GRACE_MS : ATTACH_DELIVERY_MS
       if (!isIdle || waited >= patience) return
+      if (seen.status?.state === 'draining' && existsSync(cachePath(found.dir)))
+        writeFileSync(yieldPath(found.dir), '')
       continue
     }
     // A process on another node may have died with it. One that logs on has not.

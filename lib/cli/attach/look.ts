@@ -8,7 +8,7 @@ import { readBacklog } from '../../launch/backlog.ts'
 import { startAgent, type DaemonPlace } from '../../launch/daemons.ts'
 import { processAlive } from '../../launch/processes.ts'
 import { hasLedger } from '../../ledger/bucket-head.ts'
-import { rethrowFromBucket } from '../../ledger/fetcher.ts'
+import { unlessDamaged } from '../../ledger/source.ts'
 import { isHeld } from '../../ledger/lockdb.ts'
 import { fencePath } from '../../lock/meeting.ts'
 import type { FoundRun } from '../../reader/find-run.ts'
@@ -60,12 +60,11 @@ export async function currentStatus(found: FoundRun): Promise<RunStatus | null> 
   const { status, isServed } = look(found)
   if (isServed || status?.state === 'ended' || !hasLedger(found.dir)) return status
   const { LedgerStatus } = await import('../../query/status/status-of-ledger.ts')
-  try {
-    return new LedgerStatus(found.dir).read()
-  } catch (error) {
-    rethrowFromBucket(error)
-    return status // The aggregator reports a damaged ledger.
-  }
+  // The aggregator reports a damaged ledger.
+  return unlessDamaged(
+    () => new LedgerStatus(found.dir).read(),
+    () => status,
+  )
 }
 
 /** The rendezvous ID of each dead process that has undelivered records on this node or in a shared spool. */

@@ -7,12 +7,13 @@ import { isBucketRun } from '../../base/bucket-dir.ts'
 import { RankzeroError } from '../../base/errors.ts'
 import { plural, say } from '../../base/terminal.ts'
 import { fetchAttachments } from '../../bucket/attachments.ts'
-import { fetchMedia, fetchVersionsOf } from '../../bucket/contents.ts'
+import { fetchMedia } from '../../bucket/contents.ts'
+import { fetchVersionsOf } from '../../bucket/registry.ts'
 import { withStore } from '../../bucket/store.ts'
 import { contiguous } from '../../bucket/writer.ts'
 import { portableMeta } from '../../ledger/bucket-head.ts'
 import { syncDirectory } from '../../ledger/durable.ts'
-import { trustRun } from '../../ledger/fetcher.ts'
+import { sourceOfRun } from '../../ledger/source.ts'
 import { openLedger, tryLock, type Ledger } from '../../ledger/index.ts'
 import { ledgerPath } from '../../ledger/run-paths.ts'
 import { fencePath } from '../../lock/meeting.ts'
@@ -35,7 +36,7 @@ export async function download(found: FoundRun, target: string, bar: ProgressBar
   if (lock === null) throw new RankzeroError('LOCK_HELD', `another process is using ${dir}`, 'try again')
   try {
     // So that the status and the entries are of one moment.
-    trustRun(found.dir)
+    sourceOfRun(found.dir).trust(found.run)
     await fill(found, dir, target, bar)
   } finally {
     lock.release()

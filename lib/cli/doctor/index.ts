@@ -14,6 +14,7 @@ import {
   type Meeting,
 } from '../../rank/index.ts'
 import { commandSources, configProblems } from '../options/sources.ts'
+import { bucketFindings } from './bucket.ts'
 import type { HeadFacts, HeadOptions } from './head.ts'
 import { askLockServers, findLocks, type LockServer } from './locks.ts'
 import { logoutFindings } from './logout.ts'
@@ -95,7 +96,7 @@ export async function diagnose(
     ...head.findings, ...backends.flatMap(({ findings }) => findings),
     ...launcherFindings(launchers),
     ...pythonFindings(python), ...torchFindings(torch, isDiagnosing),
-    ...waitingFindings(dir, env), ...storeFindings(dir),
+    ...waitingFindings(dir, env), ...storeFindings(dir), ...await bucketFindings(dir),
   ]
   const order = ['error', 'warning', 'info']
   const { by, path } = installation()

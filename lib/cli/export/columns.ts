@@ -14,7 +14,7 @@ import { noMatch } from './no-match.ts'
 import { withRunColumn } from '../../reader/core-run-column.ts'
 import { packedRunFrames, runFrames } from './run-frames.ts'
 import { queryOf, withQueryOptions, type QueryFlags } from '../options/run-query.ts'
-import { fetchMediaOf } from '../../ledger/fetcher.ts'
+import { sourceOfRun } from '../../ledger/source.ts'
 import { findRun, listRuns, parentOf, type FoundRun } from '../../reader/find-run.ts'
 import { withLabels, type Labels } from '../../reader/labels.ts'
 import { commandSources } from '../options/sources.ts'
@@ -33,13 +33,14 @@ interface Flags extends Shared, QueryFlags {
   withX?: true
   project?: string
   of?: string[]
+  agent?: string
 }
 
 /** They fit into the pipe that frames.py makes: it reads them while the next ones are worked out. */
 const ROWS_AT_ONCE = 8192
 const KINDS = [
   'rows', 'points', 'texts', ...COUNTS, 'runs', 'packed-runs', 'run-rows', 'status', 'use', 'version',
-  'assets', 'labels',
+  'assets', 'labels', 'search',
 ]
 
 /** What `rankzero.read` of Python starts: hidden, since its output is for programs (frames.ts). */
@@ -57,6 +58,7 @@ export const columnsCommand = (): Command => withQueryOptions(command('columns')
   .option('--with-x', 'Add the columns x and stepMetric to rows or points')
   .option('--of <RUN>', 'With --what run-rows, a run directory; repeatable', more)
   .option('--project <P>', 'With --what use, the project of the calling run')
+  .option('--agent <ID>', 'With --what search, who takes the trial')
   .action(async (run: string, flags: Flags) => {
     const { what = '', metric } = flags
     if (!KINDS.includes(what)) {
@@ -66,12 +68,16 @@ export const columnsCommand = (): Command => withQueryOptions(command('columns')
     if (what === 'runs') return write(await runFrames(dirOf(flags), queryOf(flags), metric))
     if (what === 'packed-runs') return write(await packedRunFrames(dirOf(flags), queryOf(flags)))
     if (what === 'labels') return write(jsonFrame(labelsIn(dirOf(flags))))
+    if (what === 'search') {
+      const { shareSearch } = await import('../../bucket/searches.ts')
+      return write(jsonFrame(await shareSearch(dirOf(flags), run, flags.agent)))
+    }
     if (what === 'run-rows') return writeRowsOfRuns(flags)
     if (what === 'use' || what === 'version') {
       const { describeVersion, useVersion } = await import('../../artifact/use.ts')
       const { value } = findSetting('project', { ...commandSources(), flags: { project: flags.project } })
       const answer = what === 'use' ? useVersion : describeVersion
-      return write(jsonFrame(answer(dirOf(flags), run, value ?? undefined)))
+      return write(jsonFrame(answer(dirOf(flags), run, value ?? undefined, process.ppid)))
     }
     const found = findRun(dirOf(flags), run)
     if (what === 'status') return write(await (flags.brief ? brief(found) : shown(found, metric)))
@@ -82,7 +88,7 @@ export const columnsCommand = (): Command => withQueryOptions(command('columns')
         const { assetsIn } = await import('../../query/streams/asset-reader.ts')
         const { storeOf } = await import('../../artifact/index.ts')
         const assets = assetsIn(ledger)
-        fetchMediaOf(found.dir, assets)
+        sourceOfRun(found.dir).media(assets)
         return await write(jsonFrame({ store: storeOf(parentOf(found)), assets }))
       }
       const counts = COUNTS.find((one) => one === what)

@@ -1,5 +1,6 @@
 /** The hidden command `rankzero agent`. */
 import { agentOptions, runAgent } from '../../agent/index.ts'
+import { findSetting } from '../../config/find.ts'
 import { readConfig } from '../../config/layers.ts'
 import { cliOf } from '../../daemon/spawn.ts'
 import { runToExit } from '../to-exit.ts'
@@ -17,6 +18,7 @@ async function agent(argv: readonly string[]): Promise<number> {
     overflowCap: setting(flags, 'overflowCap'), exitTimeoutMs: setting(flags, 'exitTimeoutMs'),
     systemMetricsMs: setting(flags, 'systemMetrics'), provenance: setting(flags, 'provenance'),
     secretFile: setting(flags, 'secretFile'),
+    hasExitTimeout: findSetting('exitTimeoutMs', sources).origin.from !== 'default',
     former: text(flags, 'former'), everyNode: flags['every-node'] === true, cli: cliOf(process.env),
   }))
 }

@@ -10,7 +10,7 @@ import { findSetting } from '../../config/find.ts'
 import { resolveKeys, type KeyName, type Keys } from '../../config/keys.ts'
 import { outboxEndMs } from '../../delivery/core-retry.ts'
 import { shmDir } from '../../journal/index.ts'
-import { neverWaitForBucket } from '../../ledger/fetcher.ts'
+import { openSource } from '../../ledger/source.ts'
 import { CONFIG_FRESH_MS } from '../limits.ts'
 import type { Etcd } from '../../lock/index.ts'
 import { recordSlurmRun, signatureOfProcess } from '../../lock/resume.ts'
@@ -34,7 +34,6 @@ async function aggregator(argv: readonly string[]): Promise<number> {
   for (const signal of DEAF) process.on(signal, () => {})
   // Each run listens for the end of the process.
   process.setMaxListeners(0)
-  neverWaitForBucket()
   const serving = new Set<Promise<number>>()
   const begin = (args: readonly string[], tell: (line: object) => void): Promise<number> => {
     const served = serve(args, tell).finally(() => serving.delete(served))
@@ -62,6 +61,7 @@ async function serve(argv: readonly string[], tell: (line: object) => void): Pro
   const remarks = remarksOf(config)
   const meeting = flags['new'] === true ? null : meetingOf(flags)
   const locks = locksOf(meeting ?? '')
+  openSource(setting(flags, 'dir'), 0)
   if (locks.instead !== null) remarks.push(`locks are in ${locks.dir}: ${locks.instead}`)
   return runAggregator({
     meeting, run: runOf(flags, 'resume'), runDir: text(flags, 'run-dir'),
@@ -74,6 +74,7 @@ async function serve(argv: readonly string[], tell: (line: object) => void): Pro
     sealAfterMs: setting(flags, 'sealAfterMs'), joinTimeoutMs: setting(flags, 'joinTimeoutMs'),
     backends: setting(flags, 'backend'), settings: lazySettings(process.env, config.layers, config.problems),
     keys: (names) => keysOf(names, remarks), debug: setting(flags, 'debug'), remarks, endMs: endMs(flags),
+    hasExitTimeout: findSetting('exitTimeoutMs', sources).origin.from !== 'default',
     sized: process.argv.includes('--wide') ? fitYoungSpace : undefined,
     wide: flags['wide'] === true, secretFile: setting(flags, 'secretFile'), shmDir: shmDir(process.env),
     created: recorderOf(flags), diagnosis: setting(flags, 'diagnosis'), onHang: setting(flags, 'onHang'),

@@ -6,6 +6,7 @@ import { errnoOf, messageOf, RankzeroError } from '../../base/errors.ts'
 import { readConfig } from '../../config/layers.ts'
 import { ownCli } from '../../daemon/spawn.ts'
 import type { Attached } from '../../launch/attach.ts'
+import { makeLockDir } from '../../lock/election.ts'
 import { findMeeting, lockDirsOf, readShared, writeBegun } from '../../lock/meeting.ts'
 import { findSetting } from '../../config/find.ts'
 import { signatureOfProcess } from '../../lock/resume.ts'
@@ -104,7 +105,9 @@ async function answer(argv: readonly string[]): Promise<Attached | { kept: strin
   const { run, dir, meeting } = attached
   // The aggregator that an agent starts would not find a renamed directory.
   if (run !== null && dir !== null && basename(dir) !== run && !caller.isSupervisor) {
-    writeBegun(locksOf(meeting).dir, meeting, { run, dir })
+    const lockDir = locksOf(meeting).dir
+    makeLockDir(lockDir)
+    writeBegun(lockDir, meeting, { run, dir })
   }
   if (caller.stage !== undefined) return attached
   const { key, name, isSupervisor } = caller

@@ -1,5 +1,6 @@
 /** `sync` builds the derived files of an old run, and repairs those that are damaged or incomplete. */
 import { existsSync, statSync } from 'node:fs'
+import { basename, dirname } from 'node:path'
 import { readStatus } from '../../backend/local.ts'
 import { ledgerPath } from '../../ledger/run-paths.ts'
 import { isBucketRun } from '../../base/bucket-dir.ts'
@@ -21,6 +22,13 @@ import { whyIncomplete } from '../../query/copy.ts'
 import { openAsItIs } from '../../query/index.ts'
 
 const BAR_COLUMNS = 20
+
+/** Whether guests have data for a run in a bucket. An outage is reported by the sync that follows. */
+export async function hasInbox(dir: string): Promise<boolean> {
+  if (!isBucketRun(dir)) return false
+  const { sendLeftovers, withStore } = await import('../../bucket/index.ts')
+  return withStore(dirname(dir), (store) => sendLeftovers(store, basename(dir))).catch(() => true)
+}
 
 /** `reindex`, also for a run in a bucket. False if its files could not be uploaded. */
 export async function reindexAndUpload(found: FoundRun, lockDir: string): Promise<boolean> {

@@ -25,7 +25,8 @@ const NO_POINTS = { delivered: 0, thinned: 0, superseded: 0, rejected: 0, pendin
 export function audit(ledger: Ledger, read: (entries: number) => void = () => {}): Audit {
   const chosen = Object.keys(readChosen(ledger.meta()))
   const names = chosen.filter((name) => !isOfEvents(name) && !isOfEntries(name) && !takesFilesOnly(name))
-  const others = new BackendBooks(names)
+  const others = new BackendBooks(
+    names, ledger.meta()['restored'] !== undefined)
   const state = newState(names.length === 0 ? undefined : (group) => others.take(group))
   const strangers = new Map<string, number>()
   let entries = 0

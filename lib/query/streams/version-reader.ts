@@ -1,7 +1,7 @@
 /** The complete versions of a run as a stream for backends, and how far a backend has come in it. */
 import { takesVersions, type StreamVersion } from '../../backend/index.ts'
 import type { CompleteVersion } from '../../record/artifact.ts'
-import { sideStreamOf } from '../../state/accounting/delivered.ts'
+import { asideOf, sideStreamOf } from '../../state/accounting/delivered.ts'
 import type { State } from '../../state/index.ts'
 import type { FileBooks } from '../../state/types.ts'
 
@@ -16,6 +16,7 @@ export function* readVersions(
 export function versionBooksOf(state: State, backend: string): FileBooks | null {
   const logged = state.artifacts.complete.length
   if (logged === 0 || !takesVersions(backend)) return null
-  const { settled, rejectedItems: rejected } = state.standing(sideStreamOf(backend, 'versions'))
+  const standing = state.standing(sideStreamOf(backend, 'versions'))
+  const [settled, rejected] = [standing.settled - asideOf(standing), standing.rejectedItems]
   return { logged, delivered: settled - rejected, rejected, pending: logged - settled }
 }

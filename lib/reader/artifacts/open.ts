@@ -6,9 +6,11 @@ import { storeOf } from '../../artifact/index.ts'
 import { hasRegistry, openRegistry, type Registry, type Version } from '../../artifact/registry.ts'
 import { findSetting, type Sources } from '../../config/find.ts'
 import { RankzeroError } from '../../base/errors.ts'
+import { sourceOf } from '../../ledger/source.ts'
 
 /** Closes it after the work. @throws RankzeroError NO_SUCH_ARTIFACT: there are none. */
 export function withRegistry<T>(dir: string, work: (registry: Registry) => T): T {
+  sourceOf(dir).registry()
   if (!hasRegistry(dir)) throw noArtifacts(dir)
   return within(dir, work)
 }
@@ -47,7 +49,7 @@ export function versionsNamed(registry: Registry, reference: string, project?: s
 export function versionOf(registry: Registry, reference: string, project?: string): Version {
   const found = registry.find(reference, project)
   if (found !== null) return found
-  const all = versionsNamed(registry, reference, project)
+  const all = versionsNamed(registry, reference.replace(/@sha256:.*/, ''), project)
   const everything = registry.list()
   const labelOf = labelerOf(everything)
   const names = [...new Set(everything.map(labelOf))]

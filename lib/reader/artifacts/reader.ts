@@ -1,9 +1,11 @@
 import type { Checked } from '../../artifact/check.ts'
 import { diffOf, type Diff } from '../../artifact/core-diff.ts'
 import { lineageOf, type Lineage } from '../../artifact/core-lineage.ts'
+import { referenceOf } from '../../artifact/core-names.ts'
 import { layOut, type LaidOut } from '../../artifact/lay-out.ts'
 import type { ArtifactFile, AuditLine, Registry, Version } from '../../artifact/registry.ts'
 import { readConfig } from '../../config/layers.ts'
+import { sourceOf } from '../../ledger/source.ts'
 import { versionOf, whoAmI, withRegistry } from './open.ts'
 import { RemoteArtifacts } from './remote.ts'
 import { checkReferences, type CheckOptions } from './references.ts'
@@ -65,7 +67,11 @@ export class Artifacts {
    *   copied.
    */
   get(reference: string, out: string): LaidOut {
-    return this.#ask((registry) => layOut(this.dir, registry.files(this.#find(registry, reference)), out))
+    return this.#ask((registry) => {
+      const [found, parent] = [this.#find(registry, reference), this.dir]
+      sourceOf(parent).download({ is: 'version', parent, reference: referenceOf(found), holder: process.pid })
+      return layOut(parent, registry.files(found), out)
+    })
   }
 
   /**
@@ -74,7 +80,7 @@ export class Artifacts {
    * @param alias The alias to create or move.
    */
   alias(reference: string, alias: string): Version {
-    return this.#change(reference, (registry, { name, version }) =>
+    return this.#change(reference, { alias }, (registry, { name, version }) =>
       registry.alias(name, version, alias, whoAmI()))
   }
 
@@ -84,7 +90,7 @@ export class Artifacts {
    * @param tags Values by key. A null value removes the tag.
    */
   tag(reference: string, tags: Readonly<Record<string, string | null>>): Version {
-    return this.#change(reference, (registry, { name, version }) => {
+    return this.#change(reference, { tags }, (registry, { name, version }) => {
       for (const [key, value] of Object.entries(tags)) registry.tag(name, version, key, value, whoAmI())
     })
   }
@@ -141,11 +147,12 @@ export class Artifacts {
     return withRegistry(this.dir, work)
   }
 
-  #change(reference: string, work: (registry: Registry, version: Version) => void): Version {
+  #change(reference: string, label: object, work: (registry: Registry, version: Version) => void): Version {
     return this.#ask((registry) => {
       const found = this.#find(registry, reference)
+      sourceOf(this.dir).download({ is: 'label', parent: this.dir, digest: found.digest, ...label })
       work(registry, found)
-      return versionOf(registry, `${found.name}:${found.version}`)
+      return versionOf(registry, referenceOf(found))
     })
   }
 }

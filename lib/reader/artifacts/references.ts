@@ -3,6 +3,7 @@ import { checkFiles, checkRead, type Checked } from '../../artifact/check.ts'
 import { collectionOf } from '../../artifact/core-projects.ts'
 import { hasRegistry, type Version } from '../../artifact/registry.ts'
 import { readStatus } from '../../backend/local.ts'
+import { sourceOf } from '../../ledger/source.ts'
 import type { ReferenceRead } from '../../record/artifact.ts'
 import { lookAt } from '../live-status.ts'
 import { findRun, listRuns, type FoundRun } from '../find-run.ts'
@@ -22,6 +23,7 @@ export async function checkReferences(
 ): Promise<Checked[]> {
   const isAll = version === undefined && run === undefined
   const runs = isAll ? listRuns(dir) : run === undefined ? [] : [findRun(dir, run)]
+  sourceOf(dir).registry()
   const { reads, used } = readBy(runs)
   const versions = version === undefined && !hasRegistry(dir) ? [] : withRegistry(dir, (registry) => [
     ...version === undefined ? [] : [versionOf(registry, version, project)],

@@ -4,14 +4,14 @@ import { storageBy, type Holder, type Storage } from '../../artifact/core-storag
 import type { LaidOut } from '../../artifact/lay-out.ts'
 import type { AuditLine, Version } from '../../artifact/registry.ts'
 import {
-  findEntry, hexOf, lookupOf, moveAlias, movedAt, withoutRemoved,
+  auditLineOf, findEntry, hexOf, lookupOf, moveAlias, movedAt, withoutRemoved,
 } from '../../artifact/remote/core-index.ts'
 import { offersOf, pushVersions } from '../../artifact/remote/push.ts'
 import { contentsOf, download, versionsOf } from '../../artifact/remote/read.ts'
 import type { RemoteStore } from '../../artifact/remote/store.ts'
 import type { UploadEvents } from '../../artifact/remote/uploader.ts'
 import { findSetting, type Sources } from '../../config/find.ts'
-import { artifactsUrlOf } from '../../base/bucket-dir.ts'
+import { ARTIFACTS_FOLDER, artifactsUrlOf } from '../../base/bucket-dir.ts'
 import { RankzeroError } from '../../base/errors.ts'
 import { HttpClient } from '../../http/index.ts'
 import { noBucketError } from '../../s3/core-address.ts'
@@ -35,9 +35,10 @@ export async function withRemote<T>(
 ): Promise<T> {
   const uri = url ?? findSetting('s3Url', sources).value
   if (uri === null) throw noBucketError()
-  const { openRemote } = await import('../../artifact/remote/store.ts')
+  const { openRemote, openRemoteOrCopy } = await import('../../artifact/remote/store.ts')
   const caBundle = findSetting('caBundle', sources).value
-  const store = openRemote(uri, sources.env, { connect: (own) => new HttpClient({ caBundle, ...own }) })
+  const open = uri.endsWith(ARTIFACTS_FOLDER) ? openRemoteOrCopy : openRemote
+  const store = open(uri, sources.env, { connect: (own) => new HttpClient({ caBundle, ...own }) })
   try {
     return await work(store)
   } finally {
@@ -163,8 +164,7 @@ export class RemoteArtifacts {
 
   /** Lists the versions that gc removed from the bucket, oldest removal first. */
   audit(): Promise<AuditLine[]> {
-    return this.#ask(async (store) => (await store.existingIndex()).removed.map(({ digest, why, ...line }) =>
-      ({ ...line, what: 'remove', detail: `sha256:${digest}, by "${why}"` })))
+    return this.#ask(async (store) => (await store.existingIndex()).removed.map(auditLineOf))
   }
 }
 

@@ -41,12 +41,17 @@ export class BackendBooks {
   /** Rows that some backend has not settled, and how many such runs of rows came before them. */
   private groups: Rows[] = []
   private dropped = 0
+  /** A backend may start again from the first row, so none can be forgotten. */
+  private readonly mayReset: boolean
 
-  constructor(names: Iterable<string>) {
-    for (const name of names) {
-      const places = { delivered: new Map(), thinned: new Map(), rejected: new Map() }
-      this.accounts.set(name, { name, settled: 0, group: 0, batch: null, plan: null, places, problems: [] })
-    }
+  constructor(names: Iterable<string>, mayReset = false) {
+    this.mayReset = mayReset
+    for (const name of names) this.open(name)
+  }
+
+  private open(name: string): void {
+    const places = { delivered: new Map(), thinned: new Map(), rejected: new Map() }
+    this.accounts.set(name, { name, settled: 0, group: 0, batch: null, plan: null, places, problems: [] })
   }
 
   /** Rows of the same instances are one run, so that a backend that is far behind costs no memory. */
@@ -62,6 +67,7 @@ export class BackendBooks {
   note(note: OutboxNote): void {
     const account = this.accounts.get(note.backend)
     if (account === undefined || note.is === 'again' || note.is === 'ended') return
+    if (note.is === 'reset') return this.open(note.backend)
     if (note.is === 'batch') {
       if (account.batch !== null || note.from !== account.settled + 1) {
         account.problems.push(`batch ${note.batch} begins at row ${note.from}, after row ${account.settled}`)
@@ -82,7 +88,7 @@ export class BackendBooks {
         account.problems.push(`batch ${note.batch} is ${note.is}, but was never started`)
       } else this.settle(account, note.is, batch.to, batch.points, `batch ${batch.batch}`)
     }
-    this.forget()
+    if (!this.mayReset) this.forget()
   }
 
   /** `stream`: what no `amend` note has sent off is pending too. */

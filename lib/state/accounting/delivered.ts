@@ -16,6 +16,8 @@ export const sideStreamOf = (backend: string, what: SideStream): string => `${ba
 export type OutboxNote = { backend: string } & (
   /** Before the first send. `at`: ms since the epoch, part of the bytes; `points`: in its rows. */
   | { is: 'batch'; batch: number; from: number; to: number; digest: string; points: number; at: number }
+  /** What was delivered is on a machine that is gone, so all is sent again. */
+  | { is: 'reset' }
   /** Before a send of a batch that may have been stored already. */
   | { is: 'again'; batch: number }
   /** `rejected`: so many of its points were not taken. */
@@ -105,7 +107,10 @@ export const newStanding = (): Standing => ({
 /** The only way in, live and on replay. A note that does not fit (a damaged ledger) changes nothing. */
 export function applyNote(standing: Standing, note: OutboxNote): void {
   const { open } = standing
-  if (note.is === 'ended') {
+  if (note.is === 'reset') {
+    for (const field of Object.keys(standing)) Reflect.deleteProperty(standing, field)
+    Object.assign(standing, newStanding())
+  } else if (note.is === 'ended') {
     standing.ended = note.status
     if ((note.message ?? standing.endRefusal) !== undefined) standing.endRefusal = note.message
   } else if (note.is === 'thinned') {
@@ -188,7 +193,8 @@ export function deliveredOf(
 
 /** Items that were put aside: settled, and not delivered until the end is. */
 export const asideOf = ({ cursor, ended }: Readonly<Standing>): number =>
-  ended === null && Array.isArray(cursor?.['aside']) ? cursor['aside'].length : 0
+  ended !== null ? 0 : Array.isArray(cursor?.['aside']) ? cursor['aside'].length
+    : Number(cursor?.['pending'] ?? 0)
 
 /** Which rows never went out, thinned or refused, and which in short. Asked for in order. */
 export class Gone {

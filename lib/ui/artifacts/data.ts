@@ -4,8 +4,10 @@ import { isDeepStrictEqual } from 'node:util'
 import { resolveReference, scopeOf } from '../../artifact/core-projects.ts'
 import { filesIn } from '../../artifact/manifests.ts'
 import { messageOf } from '../../base/errors.ts'
+import { sourceOf } from '../../ledger/source.ts'
 import { ARTIFACT_ROWS_SHOWN, FILE_LISTS_KEPT_MAX, UI_READ_MS, VERSION_METRICS_SHOWN } from '../limits.ts'
 import { inSight } from '../model/core-list.ts'
+import { refreshed } from '../server/refreshed.ts'
 import type { RunSource } from '../server/run-index.ts'
 import { within } from '../server/within.ts'
 import type { Catalog, Entry } from './core-catalog.ts'
@@ -45,6 +47,9 @@ export class ArtifactData {
     asked: ArtifactsAsked<Show>, hasFiles = true,
   ): Promise<ArtifactAnswers[Show] | Problem> {
     try {
+      const source = sourceOf(this.#store.parent)
+      source.registry()
+      await refreshed(source)
       const catalog = await this.#store.registry.catalog()
       const answers: { [Key in keyof ArtifactAnswers]: () => Promise<ArtifactAnswers[Key] | Problem> } = {
         overview: () => this.#overview(catalog, asked),

@@ -7,6 +7,7 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Descriptor } from '../../artifact/core-manifest.ts'
+import { UNNUMBERED } from '../../artifact/core-names.ts'
 import { storeOf } from '../../artifact/index.ts'
 import { REGISTRY_FILE } from '../../artifact/registry-file.ts'
 import type { Version } from '../../artifact/types.ts'
@@ -22,9 +23,9 @@ const SETTLED_MS = 2000
 const ID = `name || ':' || version`
 const QUERIES = {
   versions: `SELECT ${ID} AS id, name, project, version, type, manifest, files, bytes, run, step, at,
-    missing, used, removed FROM versions ORDER BY versions.id`,
+    missing, used, removed FROM versions WHERE version < ${UNNUMBERED} ORDER BY versions.id`,
   aliases: `SELECT ${ID} AS id, alias FROM aliases`,
-  tags: `SELECT ${ID} AS id, key, value FROM tags`,
+  tags: `SELECT ${ID} AS id, key, value FROM tags WHERE version < ${UNNUMBERED}`,
   commits: `SELECT v.name || ':' || v.version AS id, c.run, min(c.at) AS at
     FROM commits c JOIN versions v ON v.id = c.of GROUP BY c.of, c.run, c.step`,
   audit: `SELECT at, who, what, coalesce(${ID}, name) AS subject, detail FROM audit ORDER BY id DESC`,

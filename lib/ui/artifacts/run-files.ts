@@ -2,6 +2,7 @@
 import { readStatus } from '../../backend/local.ts'
 import { readAssets } from '../../query/streams/asset-reader.ts'
 import { openToRead } from '../../query/index.ts'
+import { withBucketNumbers } from '../../reader/version-numbers.ts'
 import type { Asset } from '../../record/index.ts'
 import { stampOf } from '../server/run-index.ts'
 import type { Pace } from './pace.ts'
@@ -30,7 +31,7 @@ export class RunFiles {
       await this.#pace.pause()
       const stamp = stampOf(dir)
       if (this.#known.get(dir)?.stamp !== stamp) {
-        const status = readStatus(dir)
+        const status = withBucketNumbers(dir, readStatus(dir))
         if (status === null) continue
         const { run, startedAt, artifacts, assets } = status
         const facts = { run, dir, startedAt, used: artifacts?.used ?? [], assets: assets?.count ?? 0 }

@@ -12,7 +12,7 @@ import { storageProblem } from './preferences.ts'
 import { ProjectPicker } from './project-picker.tsx'
 import { RunPage } from './run-page.tsx'
 import { OpenPanel } from './side-panel.tsx'
-import { client, dir, problem, runs, view } from './store.ts'
+import { cachedView, client, dir, problem, runs, view } from './store.ts'
 import { SweepPage } from './sweep/sweep-page.tsx'
 import { Search } from './toolbar.tsx'
 import { linkProblem } from './views/address.ts'
@@ -45,7 +45,7 @@ export function App(): JSX.Element {
       </button>
       <Header />
       <TemporaryBar />
-      {[problem.value, linkProblem.value, storageProblem.value].filter(Boolean).map((text) => (
+      {[cachedView, problem, linkProblem, storageProblem].flatMap(({ value }) => value || []).map((text) => (
         <p class="problem" role="alert" key={text}>
           {text}
         </p>

@@ -18,6 +18,7 @@ import {
   isLoaded,
   isPaging,
   unreadRuns,
+  cachedView,
   loadedMetrics,
   news,
   NEWS_MS,
@@ -29,6 +30,7 @@ import {
 } from './store.ts'
 import { columnChoices } from './table/state.ts'
 import { followAddress, syncView } from './views/address.ts'
+import { formatDuration } from './words.ts'
 
 /** The pause (ms) before asking again while the server is still reading runs. */
 const PART_MS = 200
@@ -111,6 +113,9 @@ async function loadChanges(isNext: boolean): Promise<boolean> {
   batch(() => {
     dir.value = answer.dir
     unreadRuns.value = answer.unread ?? 0
+    const { why, ageMs = null } = answer.cached ?? {}
+    const age = ageMs === null ? '' : ` from ${formatDuration(ageMs)} ago`
+    cachedView.value = why === undefined ? '' : `Showing cached data${age}: ${why}`
     merge(answer.runs, answer.isPart ? answer.gone : [...answer.gone, ...(unconfirmed ?? [])])
     if (answer.isPart) return
     unconfirmed = null

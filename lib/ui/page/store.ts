@@ -30,6 +30,8 @@ export const serverFilterError = signal('')
 export const isPaging = signal(false)
 /** See `RunsAnswer.unread`. */
 export const unreadRuns = signal(0)
+/** See `RunsAnswer.cached`. */
+export const cachedView = signal('')
 export const dir = signal('')
 /** Why there is no news; '': there is. */
 export const problem = signal('')

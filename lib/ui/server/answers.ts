@@ -6,6 +6,8 @@ import { gzipSync } from 'node:zlib'
 import { withBucketUrls } from '../../base/bucket-dir.ts'
 import { messageOf } from '../../base/errors.ts'
 import { ownFile } from '../../base/package.ts'
+import { NotFetched } from '../../ledger/fetcher.ts'
+import { sourceOf, type Source } from '../../ledger/source.ts'
 import { ArtifactData } from '../artifacts/data.ts'
 import type { ArtifactsAsked } from '../artifacts/types.ts'
 import { BYTES, PAGE } from './asset.ts'
@@ -15,17 +17,19 @@ import { encodeMap, encodeSeries } from '../model/core-frame.ts'
 import { whyNot, writeAccess, type Permission, type Rules } from '../model/core-guard.ts'
 import type { Access, RunManager } from '../model/core-manage.ts'
 import { DEFAULT_FIELDS, FIELDS } from '../model/core-series.ts'
-import { LAYOUT_BYTES_MAX } from '../limits.ts'
+import { LAYOUT_BYTES_MAX, UI_FETCH_MS } from '../limits.ts'
 import { listRoute } from './list-routes.ts'
 import { mediaRoute } from './media-route.ts'
 import { answerWrite, checkRemoval, readBody } from './manage.ts'
 import { numberOf } from '../model/parameters.ts'
+import { refreshed } from './refreshed.ts'
 import { RunData } from './run-data.ts'
 import type { RunSource } from './run-index.ts'
 import { permissionOf, type Tokens } from './tokens.ts'
 import type { CountsAsked, LinesAsked, SeriesAsked } from '../types.ts'
 import type { UserState } from './user-state.ts'
 import { ViewStore } from './view-store.ts'
+import { within } from './within.ts'
 
 const FILES: Record<string, { file: string; type: string }> = {
   '/page.js': { file: 'page.js', type: 'text/javascript; charset=utf-8' },
@@ -71,6 +75,7 @@ export class Answers {
   port = 0
   basePath = '/'
   readonly #data: RunData
+  readonly #source: Source
   readonly #artifacts: ArtifactData
   readonly #rules: Rules
   readonly #tokens: Tokens
@@ -83,6 +88,7 @@ export class Answers {
   constructor(options: ServeOptions, user: UserState, tokens: Tokens) {
     const { host, allowed, hasToken, source, manager, isEmbedded = false } = options
     this.#data = new RunData(source)
+    this.#source = sourceOf(source.dir)
     this.#artifacts = new ArtifactData(source)
     this.#tokens = tokens
     this.#isEmbedded = isEmbedded
@@ -146,7 +152,16 @@ export class Answers {
     }
     // Only /api/ needs the token, so no other path may depend on which runs exist.
     if (!url.pathname.startsWith('/api/')) return this.#say(request, response, 404, 'not found')
-    await this.#api(url, request, response, permission)
+    this.#source.refresh()
+    await refreshed(this.#source)
+    for (;;) {
+      try {
+        return await this.#api(url, request, response, permission)
+      } catch (error) {
+        if (!(error instanceof NotFetched) || method === 'POST') throw error
+        if (!(await within(UI_FETCH_MS, error.fetched))) throw error
+      }
+    }
   }
 
   #page(request: IncomingMessage, response: ServerResponse): void {

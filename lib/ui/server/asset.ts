@@ -1,7 +1,7 @@
 /** A file of a run, by the digest of its bytes: no path comes from who asks. */
 import { closeSync, openSync, readSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { fetchMediaOf } from '../../ledger/fetcher.ts'
+import { sourceOfRun } from '../../ledger/source.ts'
 import { mayRead } from '../../reader/permissions.ts'
 import { FIRST_BYTES, kindOf } from '../../record/file-kinds.ts'
 import type { Asset } from '../../record/index.ts'
@@ -23,7 +23,7 @@ export function assetFile(
   sha256: string,
 ): AssetFile | null {
   if (!/^[0-9a-f]{64}$/.test(sha256)) return null
-  fetchMediaOf(dir, [{ sha256 }])
+  sourceOfRun(dir).media([{ sha256 }])
   const path = join(dirname(dir), '.assets', sha256)
   if (!mayRead(path)) return null
   const size = statSync(path, { throwIfNoEntry: false })?.size

@@ -149,6 +149,7 @@ export class RunData {
 
   #of({ id, dir }: Run): Open {
     const now = monotonicMs()
+    if (this.#open.get(id)?.follower.interruption !== undefined) this.release(id)
     let open = this.#open.get(id)
     if (open === undefined) {
       const follower = new RunFollower(dir)

@@ -5,6 +5,7 @@
  * long read delays neither the others nor the server. A subscriber reads only when a request asks for it.
  */
 import { monotonicMs } from '../../base/clock.ts'
+import { isUnavailable } from '../../base/errors.ts'
 import type { Ledger } from '../../ledger/index.ts'
 import { openToRead } from '../../query/index.ts'
 import { UI_SLICE_MS } from '../limits.ts'
@@ -27,6 +28,8 @@ export class RunFollower {
   #passes: Pass[] = []
   #isRunning = false
   #isClosed = false
+  /** If set, it has to be replaced. */
+  interruption: unknown
 
   /** @throws RankzeroError LEDGER, DAMAGED. */
   constructor(dir: string) {
@@ -40,6 +43,7 @@ export class RunFollower {
   catchUp(subscriber: Subscriber): Promise<boolean> {
     if (this.#isClosed) return Promise.resolve(false)
     return new Promise((resolve, reject) => {
+      if (this.interruption instanceof Error) return reject(this.interruption)
       const waiting = this.#passes.find((pass) => pass.subscriber === subscriber && pass.steps === null)
       if (waiting === undefined)
         this.#passes.push({ subscriber, steps: null, waiters: [{ resolve, reject }] })
@@ -67,7 +71,11 @@ export class RunFollower {
         if (this.#slice(pass)) for (const { resolve } of pass.waiters) resolve(true)
         else this.#passes.push(pass)
       } catch (error) {
-        for (const { reject } of pass.waiters) reject(error)
+        // A pass that a download has interrupted may leave its subscriber inconsistent.
+        const others = isUnavailable(error) ? this.#passes.splice(0) : []
+        for (const { reject } of [pass, ...others].flatMap(({ waiters }) => waiters)) reject(error)
+        for (const { steps } of others) steps?.return()
+        if (isUnavailable(error)) this.interruption = error
       }
       // Waiters take their results here, before the next pass changes them.
       await new Promise(setImmediate)

@@ -1,8 +1,9 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { withBucketUrls } from '../../base/bucket-dir.ts'
-import { monotonicMs } from '../../base/clock.ts'
+import { withBucketUrls, serverPath } from '../../base/bucket-dir.ts'
+import { monotonicMs, wallMs } from '../../base/clock.ts'
+import { sourceOf } from '../../ledger/source.ts'
 import { PLAIN_METRIC_BYTES, type Layout } from '../../reader/catalog/core-packed.ts'
 import { isUnchanged } from '../../reader/catalog/fingerprint.ts'
 import type { Entry } from '../../reader/catalog/index.ts'
@@ -109,6 +110,7 @@ export class RunIndex {
     return {
       now, isPart: hasMore || !isOver, dir: withBucketUrls(this.#source.dir), runs,
       gone: [...this.#gone].filter(([, at]) => at > since && at <= now).map(([id]) => id),
+      ...cachedView(this.#source.dir),
       ...(!isOver && { unread: this.#unread }),
       ...(isPaged && { namesVersion: this.namesVersion }),
     }
@@ -173,6 +175,12 @@ export class RunIndex {
     this.#known.delete(id)
     this.#known.set(id, { fingerprint, facts, metrics, dir, since: ++this.#now })
   }
+}
+
+function cachedView(dir: string): Pick<RunsAnswer, 'cached'> {
+  const why = sourceOf(dir).fault
+  const at = why === '' ? undefined : statSync(serverPath(dir), { throwIfNoEntry: false })?.mtimeMs
+  return why === '' ? {} : { cached: { why, ageMs: at === undefined ? null : Math.round(wallMs() - at) } }
 }
 
 /** Changes whenever the status file of the run does. */

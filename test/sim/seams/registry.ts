@@ -2,3 +2,5 @@
 export function openRegistry(): never {
   throw new Error('the simulator has no registry')
 }
+
+export const hasRegistry = (): boolean => false

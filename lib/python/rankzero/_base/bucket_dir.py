@@ -12,6 +12,10 @@ def is_bucket_url(text: str) -> bool:
     return text[:5].lower() == "s3://"
 
 
+def is_bucket_dir(path: str) -> bool:
+    return os.path.basename(path).startswith("s3%3A%2F%2F")
+
+
 def local_dir_of(url: str) -> str:
     """The local directory that stands for a bucket. Raises ValueError with the reason."""
     from urllib.parse import quote

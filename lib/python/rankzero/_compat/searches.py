@@ -14,12 +14,14 @@ from itertools import islice
 from random import Random
 from typing import Any, Dict, Iterator, List, Mapping, NamedTuple, Optional
 
+from .._base.bucket_dir import is_bucket_dir
 from .._base.digest import digest_of
 from .._base.process import read_facts
 from .._base.settings import is_switched_off, read_settings
 from .._rank.detect import identify
 from .._rank.rendezvous import meeting_id
 from .._rank.supervisor_env import with_supervisor_above
+from ..errors import RankzeroError
 from . import search_space
 from .search_space import Parameter, SearchError, Trial
 from .shims import say_once
@@ -132,12 +134,32 @@ def _store(key: str, stored: Mapping[str, Any]) -> None:
         with open(draft, "w", encoding="utf-8") as file:
             json.dump(stored, file)
         os.replace(draft, os.path.join(folder, "sweep.json"))
+    _in_bucket(os.path.join(folder, "sweep.json"))
+
+
+def _in_bucket(path: str, text: Optional[str] = None) -> Optional[Dict[str, Any]]:
+    """`shareSearch` of lib/bucket/searches.ts. None without a bucket, or if it is unavailable."""
+    parent, name = path.rsplit("/.sweeps/", 1)
+    if not is_bucket_dir(parent):
+        return None
+    from .._reader.frames import ask_json  # Lazy, since trainers start without it.
+
+    try:
+        return dict(
+            ask_json(["--what", "search", "--dir", parent, name, *(["--agent", text] if text else [])])
+        )
+    except RankzeroError as error:
+        say_once("rankzero", "search", "other machines may miss it or repeat trials: " + error.message)
+        return None
 
 
 def _load(key: str) -> Optional[Mapping[str, Any]]:
     if re.fullmatch(r"[0-9a-f]{8}", key):
-        with suppress(OSError, ValueError), open(os.path.join(_folder(key), "sweep.json"), "rb") as file:
+        path = os.path.join(_folder(key), "sweep.json")
+        with suppress(OSError, ValueError), open(path, "rb") as file:
             return dict(json.load(file))
+        with suppress(ValueError):
+            return dict(json.loads((_in_bucket(path) or {}).get("text") or ""))
     return None
 
 
@@ -151,6 +173,12 @@ def _untaken(key: str, trials: Iterator[Trial]) -> Iterator[Trial]:
 
 def _take(path: str, agent: str) -> bool:
     """A link gets its name and its content in one step, also on a network file system."""
+    shared = _in_bucket(path, agent)
+    if shared is not None:
+        # Only in a job of several ranks can another process have taken a trial for this agent.
+        for name in shared["names"] if _job() is None else ():
+            _taken.setdefault(os.path.join(os.path.dirname(path), name), "")
+        return bool(shared["text"] == agent)
     try:
         os.symlink(agent, path)
     except FileExistsError:

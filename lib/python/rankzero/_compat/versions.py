@@ -130,7 +130,7 @@ class Version:
         self._handle = handle
         self._facts: Optional[Dict[str, Any]] = facts
         self._entries: Optional[Dict[str, Dict[str, Any]]] = None
-        self._id: Optional[str] = facts and "%s:%d" % (facts["name"], facts["version"])
+        self._id: Optional[str] = facts and facts["reference"]
 
     def wait(self, timeout: Optional[float]) -> Optional[str]:
         """Returns `name:3`, "" if the version failed or this node cannot learn of it, or None on timeout."""
@@ -140,7 +140,7 @@ class Version:
             waited = monotonic() - began
             if self._id is not None or (timeout is not None and waited >= timeout):
                 break
-            if waited > ARTIFACT_UNSEEN_WAIT_S and not os.path.exists("%s/status.json" % self.run.dir):
+            if waited > ARTIFACT_UNSEEN_WAIT_S and not self._handle._statuses():
                 self._id = ""
             sleep(ARTIFACT_WAIT_MS / 1000)
         return self._id
@@ -165,7 +165,7 @@ class Version:
 
     @property
     def id(self) -> str:
-        return "%s:%d" % (self.facts["name"], self.facts["version"])
+        return str(self.facts["reference"])
 
     @property
     def position(self) -> int:

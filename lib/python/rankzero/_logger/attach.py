@@ -6,6 +6,7 @@ The `rankzero attach` command decides, once for all ranks of a launch. Jobs that
 import json
 from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Optional
 
+from .._base.bucket_dir import is_bucket_dir
 from .._base.find_command import cli_of
 from .._base.settings import Settings
 from .._base.texts import as_native
@@ -45,7 +46,13 @@ def attach(request: Request, say: Callable[[str], None]) -> Attached:
     """Raises RankzeroError if the resume mode cannot be satisfied."""
     env, place = request.env, request.place
     told = _from_supervisor(request)
-    if told is None and (request.mode is not None or (place.is_first and _may_continue(env))):
+    # A bucket that rejects the credentials would store nothing. A supervisor has checked that.
+    is_unchecked = (
+        is_bucket_dir(request.settings.dir) and request.identity.rank == 0 and "RANKZERO_MEETING" not in env
+    )
+    if told is None and (
+        request.mode is not None or (place.is_first and (is_unchecked or _may_continue(env)))
+    ):
         return ask_for_run(request, say, {})
     return _attached_of(told or {}, request)
 

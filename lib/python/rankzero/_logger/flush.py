@@ -17,6 +17,7 @@ from .._journal.writer import now_ms
 from . import sigterm
 from .agent import AgentKeeper
 from .pod import PodNews
+from .uploads import UploadWait
 from .waiting_line import WaitingLine
 
 
@@ -38,6 +39,8 @@ class Delivery(NamedTuple):
     """The last record is held back until the files of every artifact are stored."""
     mark: Optional[ExitMark] = None
     """None: only the records are waited for, not the end of the run."""
+    has_failed: bool = False
+    """Its exit does not wait longer for uploads."""
 
     def left(self) -> int:
         """Records that are not safe at the aggregator; the agent removes the file after the last one."""
@@ -104,7 +107,7 @@ def will_restart() -> bool:
 def wait_later(delivery: Delivery, exit: int) -> Delivery:
     """Call before the journal is closed. `exit`: the status that the run ends with."""
     mark = None if exit != 0 and will_restart() else ExitMark.announce(delivery.path)
-    delivery = delivery._replace(mark=mark)
+    delivery = delivery._replace(mark=mark, has_failed=exit != 0)
     with _lock:
         for one in [one for one in _waiting if not one.is_pending()]:
             _waiting.remove(one)
@@ -130,9 +133,16 @@ def wait_for_all(waited_s: float = 0) -> None:
                 one.mark.begin_exit(now_ms())
         # Of the ranks of a node, which mostly share a terminal, one has the line.
         line = WaitingLine(any(one.is_first for one in waiting))
+
+        def show(text: str) -> None:
+            line.clear()
+            waiting[0].say(text)
+
+        uploads = UploadWait(show)
         while True:
             waited, before = monotonic() - begun, len(waiting)
-            waiting = [one for one in waiting if _keeps_waiting(one, waited, line)]
+            is_extended = uploads.is_extended({one.keeper.job for one in waiting})
+            waiting = [one for one in waiting if _keeps_waiting(one, waited, is_extended, line)]
             if not waiting:
                 return
             if len(waiting) < before and not sigterm.is_received():
@@ -143,13 +153,14 @@ def wait_for_all(waited_s: float = 0) -> None:
                 keeper.ensure_closed()
             left, rest_s = sum(one.left() for one in waiting), max(one.timeout_s for one in waiting) - waited
             what = "%d records are still to be delivered" % left if left > 0 else "waiting for the run to end"
-            line.show("rankzero: %s, %d s left" % (what, ceil(rest_s)))
+            if rest_s > 0:
+                line.show("rankzero: %s, %d s left" % (what, ceil(rest_s)))
             sleep(EXIT_POLL_MS / 1000)
 
 
-def _keeps_waiting(one: Delivery, waited_s: float, line: WaitingLine) -> bool:
+def _keeps_waiting(one: Delivery, waited_s: float, is_extended: bool, line: WaitingLine) -> bool:
     is_pending = one.is_pending()
-    is_late = waited_s >= one.timeout_s
+    is_late = waited_s >= one.timeout_s and (one.has_failed or not is_extended)
     if is_pending and not is_late and one.keeper.can_deliver:
         return True
     line.clear()

@@ -6,10 +6,13 @@ In: a path, bytes, or a reference. Out: the body of a record. Bytes are stored a
 import json
 import os
 import re
+from contextlib import suppress
 from time import monotonic, sleep
-from typing import Any, Callable, Dict, Iterable, Mapping, Optional, Sequence, Tuple
+from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Tuple
 
+from .._base.bucket_dir import is_bucket_dir
 from .._base.limits import ARTIFACT_ERROR_CHARS_MAX, ARTIFACT_NAME_CHARS_MAX, ARTIFACT_WAIT_MS
+from .._base.messages import say_line
 from .._base.texts import as_native, as_utf8
 from .._base.values import step_of
 from .._media.assets import described, keep, path_of, referred
@@ -42,11 +45,12 @@ class Artifact:
         """Blocks until the version is stored. `rankzero status` shows what is still missing.
 
         Args:
-            timeout: Seconds to wait; unlimited by default. Always pass one on a node that cannot see the run
-                directory, where the call never learns the result.
+            timeout: Seconds to wait; unlimited by default. Always pass one on a node that shares neither the
+                run directory nor a bucket, where the call never learns the result.
 
         Returns:
-            The version as `name:3`, or None on timeout or failure.
+            The version as `name:3`, or None on timeout or failure. A bucket that has not assigned a
+            number within 10 s gives `name@sha256:…`, which `use()` accepts too.
         """
         until = None if timeout is None else monotonic() + timeout
         while True:
@@ -61,15 +65,27 @@ class Artifact:
         """The version; "": there will be none."""
         if self.name == "":
             return ""
-        try:
-            with open(os.path.join(self._look() or "", "status.json"), encoding="utf-8") as file:
-                status = json.load(file)
-        except (OSError, ValueError):
-            return None
+        return next((one for one in map(self._find_in, self._statuses()) if one is not None), None)
+
+    def _statuses(self) -> List[Dict[str, Any]]:
+        """In a bucket, the run directory may only show another job, and the agent brings the versions."""
+        (parent, run), found = os.path.split(self._look() or ""), []
+        for name in (".versions/%s.json" % run, run + "/status.json") if run else ():
+            with suppress(OSError, ValueError), open(os.path.join(parent, name), encoding="utf-8") as file:
+                found.append(json.load(file))
+        since = self._since if is_bucket_dir(parent) else 0
+        return [one for one in found if "bucket" not in one and one.get("updatedAt", since) >= since]
+
+    def _find_in(self, status: Mapping[str, Any]) -> Optional[str]:
         said = status.get("artifacts") or {}
         for one in reversed(said.get("newest", [])):
             if self._is_it(one) and one["at"] >= self._since:
                 return "%s:%d" % (one["name"], one["version"])
+        for one in reversed(said.get("unnumbered", [])):
+            if self._is_it(one) and one["at"] >= self._since:
+                say_line(None, "artifact %s: the bucket has not assigned a version number yet, so wait() "
+                         "returns a digest reference" % self.name)
+                return str(one["reference"])
         is_over = status.get("state") == "ended"
         failed = any(self._is_it(one) and "error" in one for one in said.get("pending", []))
         return "" if is_over or failed else None

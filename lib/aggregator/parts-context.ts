@@ -1,0 +1,13 @@
+/** What an aggregator gives to its parts. */
+import type { Outboxes } from '../delivery/index.ts'
+import type { RunStatus } from '../record/run-status.ts'
+import type { NodeFiles } from './node-files.ts'
+import type { VersionsOptions } from './versions.ts'
+
+export interface PartsContext extends Omit<VersionsOptions, 'endMs'> {
+  meeting: string
+  term: number
+  outboxes: Outboxes
+  files: NodeFiles
+  status: () => RunStatus
+}

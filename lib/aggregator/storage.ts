@@ -1,0 +1,122 @@
+/** The end of a run in a bucket: its head, then its tables, then its files for as long as bytes move. */
+import { existsSync, rmSync } from 'node:fs'
+import { monotonicMs, sleep } from '../base/clock.ts'
+import { UPLOAD_STALL_MS } from '../base/limits.ts'
+import { printable } from '../base/printable.ts'
+import { plural } from '../base/terminal.ts'
+import type { Keeper } from '../bucket/index.ts'
+import { END_POLL_MS } from '../delivery/limits.ts'
+import type { Notice } from '../journal/notices.ts'
+import type { UploadReport } from '../journal/uploads.ts'
+import { yieldPath } from '../ledger/bucket-head.ts'
+import type { Entry } from '../ledger/index.ts'
+import { sideStreamOf } from '../state/accounting/delivered.ts'
+import type { State } from '../state/index.ts'
+import type { Batch } from '../wire/index.ts'
+import type { Committer } from './commit.ts'
+import { CACHE_TRIM_MS, TABLES_MS, UPLOADS_NAMED_MAX } from './limits.ts'
+import type { AggregatorOptions } from './options.ts'
+import type { Part } from './part.ts'
+import type { PartsContext } from './parts-context.ts'
+
+export class Storage implements Part {
+  readonly notices: Notice[] = []
+  readonly #options: AggregatorOptions
+  readonly #context: PartsContext
+  readonly #keeper: Keeper
+  readonly #report: UploadReport | null
+  readonly #index: (ms: number) => Promise<void>
+  #uploaded = 0
+  #movedAt = monotonicMs()
+  #trimmedAt = -Infinity
+
+  /** @param index The last pass of the indexer. */
+  constructor(
+    options: AggregatorOptions,
+    context: PartsContext,
+    keeper: Keeper,
+    report: UploadReport | null,
+    index: (ms: number) => Promise<void>,
+  ) {
+    this.#options = options
+    this.#context = context
+    this.#keeper = keeper
+    this.#report = report
+    this.#index = index
+    rmSync(yieldPath(context.dir), { force: true })
+  }
+
+  applied(entry: Entry, batch?: Batch): void {
+    this.#keeper.applied(entry, batch)
+  }
+
+  tick(isEnding: boolean): void {
+    const [now, { outboxes, files }] = [monotonicMs(), this.#context]
+    const hasMoved = outboxes.uploaded !== this.#uploaded
+    this.#uploaded = outboxes.uploaded
+    this.#movedAt = hasMoved || !isEnding ? now : Math.max(this.#movedAt, files.progressAt)
+    if (isEnding) this.#report?.show(() => this.#line(), now - this.#movedAt)
+    if (!hasMoved || now - this.#trimmedAt < CACHE_TRIM_MS) return
+    this.#trimmedAt = now
+    import('../bucket/cache.ts').then(({ trimCache }) => trimCache(this.#keeper.store)).catch(() => {})
+  }
+
+  async afterEnd(ms: number): Promise<void> {
+    const { outboxes, session, committer, dir, status } = this.#context
+    const { closing, hasExitTimeout } = this.#options
+    const deadline = monotonicMs() + ms
+    const isHurried = hasExitTimeout === true || status().stopped !== undefined
+    const left = (): number => Math.max(deadline - monotonicMs(), TABLES_MS)
+    await this.#keeper.flush(ms)
+    await this.#index(left())
+    await this.#keeper.finish(left())
+    // The next job of this machine continues the uploads.
+    const mayWait = (): boolean => !(isHurried && monotonicMs() >= deadline) && !existsSync(yieldPath(dir))
+    while (!closing && !outboxes.upload(session.last.status ?? '') && mayWait()) {
+      this.tick(true)
+      if (monotonicMs() - this.#movedAt >= UPLOAD_STALL_MS) break
+      await sleep(END_POLL_MS)
+    }
+    outboxes.close()
+    await committer.settled()
+    const missing = this.#missing()
+    if (missing !== '')
+      this.notices.push({ id: 'bucket:missing', line: `not uploaded, and still pending: ${missing}` })
+    await this.#keeper.leave(() => {
+      this.#movedAt = monotonicMs()
+      return mayWait()
+    })
+  }
+
+  close(): void {
+    this.#report?.clear()
+  }
+
+  #line(): string {
+    const missing = this.#missing()
+    return missing && `${missing} (${Math.round(this.#uploaded / 1e6)} MB so far)`
+  }
+
+  #missing(): string {
+    const { state, status } = this.#context
+    const settled = (what: 'assets' | 'versions'): number =>
+      state.standing(sideStreamOf('bucket', what)).settled
+    const versions = state.artifacts.complete
+      .slice(settled('versions'))
+      .map(({ name, version }) => `${name}:${version}`)
+    const assets = state.runMetadata.assetCount - settled('assets')
+    const newest = assets > 0 ? (status().assets?.newest ?? []).slice(-assets).map(({ name }) => name) : []
+    const names = [...versions, ...newest].slice(0, UPLOADS_NAMED_MAX)
+    const more = versions.length + assets - names.length
+    return printable(names.join(', ') + (more > 0 ? ` and ${plural(more, 'other file')}` : ''))
+  }
+}
+
+/** The files of these backends stayed on the last machine, so this one writes them from the start. */
+export function rewriteLostFiles(state: State, committer: Committer, at: number): void {
+  if (committer.ledger.meta()['restored'] !== 'true') return
+  for (const backend of [...state.standings.keys()].filter((name) => /^(tensorboard|jsonl)\b/.test(name))) {
+    committer.push({ type: 'note', kind: 'outbox', body: { backend, is: 'reset' }, at })
+  }
+  if (committer.flush()) committer.ledger.setMeta('restored', 'false')
+}

@@ -1,0 +1,14 @@
+/** The versions of a run in a bucket, for `wait()` in ranks that cannot see the run's status.json. */
+import { mkdirSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
+import { replaceFile } from '../base/temporary.ts'
+
+export const versionNewsPath = (dir: string): string =>
+  join(dirname(dir), '.versions', `${basename(dir)}.json`)
+
+/** @param text The fields `artifacts` and `state` of a status. */
+export function writeVersionNews(parent: string, run: string, text: string): void {
+  const path = versionNewsPath(join(parent, basename(run)))
+  mkdirSync(dirname(path), { recursive: true })
+  replaceFile(path, text)
+}

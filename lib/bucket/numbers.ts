@@ -1,0 +1,91 @@
+/** Gets the numbers of a run's versions from its bucket. The ledger gets only numbered versions. */
+import { digestReference, LATEST } from '../artifact/core-names.ts'
+import { lookupOf } from '../artifact/remote/core-index.ts'
+import { monotonicMs, sleep } from '../base/clock.ts'
+import { messageOf } from '../base/errors.ts'
+import type { CommittedVersion } from '../record/artifact.ts'
+import type { ArtifactsStatus } from '../record/run-status.ts'
+import { KEY_POLL_MS, NUMBER_MS } from './limits.ts'
+import { fetchRegistry, numberVersions } from './registry.ts'
+import type { RunStore } from './store.ts'
+
+interface Waiting {
+  version: CommittedVersion & { digest: string }
+  since: number
+  done: (numbered: CommittedVersion) => void
+}
+
+export class Numbers {
+  /** Why the last request failed; ''. */
+  fault = ''
+  readonly #store: RunStore
+  readonly #seen = new Set<string>()
+  #waiting: Waiting[] = []
+  readonly #refreshes = new Map<string, { at: number; isDone: boolean }>()
+
+  constructor(store: RunStore) {
+    this.#store = store
+  }
+
+  get isBusy(): boolean {
+    return this.#waiting.length > 0
+  }
+
+  /** Those for which `wait()` returns a digest reference. */
+  overdue(isOver: boolean): NonNullable<ArtifactsStatus['unnumbered']> {
+    const late = this.#waiting.filter(({ since }) => isOver || monotonicMs() - since >= NUMBER_MS)
+    return late.map(({ version: { name, step, call, repeat, at, digest } }) => ({
+      name,
+      step,
+      call,
+      repeat,
+      at,
+      reference: digestReference(name, digest),
+    }))
+  }
+
+  /** Whether the newest version of a name is known by now, so that the same files do not make another. */
+  isCurrent(name: string, project: string): boolean {
+    const known = this.#refreshes.get(name)
+    const age = monotonicMs() - (known?.at ?? -Infinity)
+    if (known !== undefined && (!known.isDone || age < 2 * KEY_POLL_MS))
+      return known.isDone || age >= KEY_POLL_MS
+    const refresh = { at: monotonicMs(), isDone: false }
+    this.#refreshes.set(name, refresh)
+    void fetchRegistry(this.#store, (index) => [lookupOf(index).find(project, name, LATEST) ?? []].flat())
+      .catch(() => {})
+      .finally(() => (refresh.isDone = true))
+    return false
+  }
+
+  add(version: Waiting['version'], done: Waiting['done']): void {
+    const id = JSON.stringify([version.key, version.sign, version.aliases])
+    if (this.#seen.has(id)) return
+    this.#seen.add(id)
+    const refresh = this.#refreshes.get(version.name)
+    const since = monotonicMs() - (refresh?.isDone === false ? KEY_POLL_MS : 0)
+    if (this.#waiting.push({ version, since, done }) === 1) void this.#work()
+  }
+
+  close(): void {
+    this.#waiting = []
+  }
+
+  async #work(): Promise<void> {
+    while (this.isBusy) {
+      try {
+        const asked = this.#waiting.map(({ version }) => version)
+        const ids = await numberVersions(this.#store, asked)
+        for (const { version, done } of this.#waiting.splice(0, asked.length)) {
+          // It is unknown if more shards have replaced its manifest.
+          const id = ids.get(version.digest)
+          if (id !== undefined) done({ ...version, version: Number(id.split(':')[1]) })
+        }
+        this.fault = ''
+      } catch (error) {
+        this.fault = messageOf(error)
+        await sleep(KEY_POLL_MS, true)
+      }
+    }
+  }
+}

@@ -1,0 +1,48 @@
+/** A supervisor's wait for the files that its node is still uploading. */
+import { monotonicMs, sleep } from '../base/clock.ts'
+import { UPLOAD_STALL_MS } from '../base/limits.ts'
+import { say } from '../base/terminal.ts'
+import { END_POLL_MS } from '../delivery/limits.ts'
+import { closeNotices, takeNotices } from '../journal/notices.ts'
+import { fileNoticesPath, uploadsPath, UploadWait } from '../journal/uploads.ts'
+
+export class Uploads {
+  readonly #shm: () => string | null
+  readonly #job: string
+  #wait: UploadWait | undefined
+  #limit = Infinity
+
+  constructor(shm: () => string | null, job: string) {
+    this.#shm = shm
+    this.#job = job
+  }
+
+  signaled(): void {
+    this.#limit = Math.min(this.#limit, monotonicMs() + UPLOAD_STALL_MS)
+  }
+
+  readonly leftMs = (): number => {
+    const shm = this.#shm()
+    this.#wait ??= new UploadWait(say)
+    return Math.min(
+      this.#wait.look(shm === null ? [] : [uploadsPath(shm, this.#job)]),
+      this.#limit - monotonicMs(),
+    )
+  }
+
+  /** Prints which files cannot leave this node. */
+  warn(take = takeNotices): void {
+    const shm = this.#shm()
+    for (const { line } of shm === null ? [] : take(fileNoticesPath(shm, this.#job))) say(line)
+  }
+
+  /** @param until The end of the exit timeout. */
+  async finish(until: number): Promise<void> {
+    while (Math.max(this.leftMs(), until - monotonicMs()) > 0 && this.#wait?.uploads[0])
+      await sleep(END_POLL_MS)
+    for (const { line } of this.#wait?.uploads ?? []) {
+      if (line !== '') say(`not uploaded yet: ${line}; if the upload stops, run rankzero sync on this node`)
+    }
+    this.warn(closeNotices)
+  }
+}

@@ -1,0 +1,38 @@
+"""Keeps an exiting process waiting while the files of its job are uploaded (lib/journal/uploads.ts)."""
+
+import json
+import os
+from contextlib import suppress
+from math import inf
+from typing import Callable, Iterable
+
+from .._base.limits import UPLOAD_SHOWN_MS, UPLOAD_STALL_MS
+from .._journal.files import shm_dir
+from .._journal.writer import now_ms
+from . import sigterm
+
+
+class UploadWait:
+    def __init__(self, say: Callable[[str], None]) -> None:
+        self._say = say
+        self._until = 0.0
+        self._limit = inf
+        self._shown_at = now_ms()
+
+    def is_extended(self, jobs: Iterable[str]) -> bool:
+        """Whether the exit has to wait even beyond its timeout. Prints the progress now and then."""
+        now = now_ms()
+        is_due = now - self._shown_at >= UPLOAD_SHOWN_MS
+        for job in jobs:
+            folder = os.path.join(shm_dir(os.environ), job + ".uploads")
+            with suppress(OSError, ValueError, KeyError):
+                for name in (one for one in os.listdir(folder) if one.endswith(".json")):
+                    with open(os.path.join(folder, name), "rb") as file:
+                        upload = json.load(file)
+                    self._until = max(self._until, upload["until"])
+                    if is_due and upload["line"] and now - upload["at"] < UPLOAD_STALL_MS:
+                        self._say("uploading " + upload["line"])
+                        self._shown_at = now
+        if sigterm.is_received():
+            self._limit = min(self._limit, now + UPLOAD_STALL_MS)
+        return now < min(self._until, self._limit)

@@ -1,0 +1,8 @@
+import type { Source } from '../../ledger/source.ts'
+import { UI_REFRESH_MS } from '../limits.ts'
+import { within } from './within.ts'
+
+/** Waits a moment for the refresh that is under way, unless the bucket is known to be slow or away. */
+export async function refreshed(source: Source): Promise<void> {
+  if (source.fault === '' && source.refreshing !== undefined) await within(UI_REFRESH_MS, source.refreshing)
+}
