@@ -9,11 +9,17 @@ import { lastOf, unpack, type Head } from '../../lib/ledger/bucket-head.ts'
 import type { ShownStatus } from '../../lib/reader/live-status.ts'
 import type { Row } from '../../lib/record/row.ts'
 import type { Bucket } from '../../lib/s3/index.ts'
+import { envOf, PYTHON } from '../python/kit.ts'
 import { Place, until, type Started } from '../scenario/harness.ts'
 import { S3Proxy } from '../trackers/s3-proxy.ts'
 import { S3Server, type S3Kind } from '../trackers/s3-server.ts'
 
 export const TRAINER = join(import.meta.dirname, 'trainer.js')
+
+const PRELUDE = `import os, pathlib, time, rankzero
+def read(version): return next(pathlib.Path(run.use(version)).iterdir()).read_text()
+def wait_for(path):
+    while not os.path.exists(path): time.sleep(0.05)`
 
 /** Longer than a holder may be silent. */
 const GENERATION_MS = 60_000
@@ -140,6 +146,19 @@ export class Machine extends Place {
 
   job(task: object, flags = ['--key', 'k', '--resume', 'allow']): Started {
     return this.start(['run', ...flags, '--', process.execPath, TRAINER, JSON.stringify(task)])
+  }
+
+  /** Python lines that have a `run`. With `flags` null, there is no supervisor. */
+  begin(lines: string[], flags: string[] | null = [], options = ''): Started {
+    const python = [PYTHON, '-uc', [PRELUDE, `run = rankzero.init(${options})`, ...lines].join('\n')]
+    return this.start(flags === null ? python : ['run', ...flags, '--', ...python], envOf(this))
+  }
+
+  /** The output of such lines, which must succeed. */
+  async script(...how: Parameters<Machine['begin']>): Promise<string> {
+    const { code, stdout, stderr } = await this.begin(...how).ended
+    expect(code, stderr).toBe(0)
+    return stdout
   }
 
   /** A job that must succeed. */
