@@ -1,0 +1,155 @@
+/** Files and versions when the bucket is slow, away, emptied or downloaded. */
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { expect, it } from 'vitest'
+import { printed, range, useServer, type Machine } from './kit.ts'
+
+const siteOf = useServer()
+const SIZE = 54_321
+const MODEL = [
+  'run.log({"loss": 1})',
+  'os.mkdir("net")',
+  `for n in range(8): open("net/%d" % n, "wb").write(os.urandom(${SIZE}))`,
+  'run.artifact("net", "net")',
+]
+
+/** The files of MODEL arrive one after another. */
+function slowDown({ proxy }: Machine, ms: number): void {
+  let turn = Promise.resolve()
+  proxy.before = ({ body }) => body.length === SIZE && (turn = turn.then(() => sleep(ms)))
+}
+
+it.concurrent.for([true, false])(
+  'uploads beyond the exit timeout; supervised: %s',
+  async (isSupervised, context) => {
+    const site = siteOf(context)
+    const machine = await site.machine()
+    slowDown(machine, 2200)
+    const { code, stderr } = await machine.begin(MODEL, isSupervised ? [] : null).ended
+    machine.dispose()
+    expect([code, stderr]).toEqual([0, expect.stringContaining('uploading net:1')])
+    const order = machine.proxy.calls.map(({ line }) => line).join('\n')
+    expect(order).toMatch(/PUT \S+\/rows\/[^]*PUT \S+\/blobs\//)
+    const laptop = await site.reader()
+    expect(await laptop.ok('artifacts', 'get', 'net', '--out', 'net')).toContain('8 files')
+    expect((await laptop.shown()).backends[1]).toMatchObject({ versions: { pending: 0 } })
+  },
+)
+
+it.concurrent.for(['stall', 'timeout', 'signal'])(
+  'stops at a %s, and keeps the version pending',
+  async (cause, context) => {
+    const site = siteOf(context)
+    const [machine, laptop] = [await site.machine(), await site.machine()]
+    if (cause === 'stall') machine.proxy.answer = ({ body }) => (body.length === SIZE ? 503 : null)
+    else slowDown(machine, 6000)
+    const job = machine.begin(
+      [...MODEL, 'run.artifact("net", "net").wait()'],
+      cause === 'timeout' ? ['--exit-timeout', '15'] : [],
+    )
+    if (cause === 'signal') await printed(job, 'uploading').then(() => job.child.kill())
+    const { code, stderr } = await job.ended
+    expect([code, stderr]).toEqual([0, expect.stringMatching(/not uploaded.*net:1/)])
+    expect((await laptop.run(['artifacts', 'get', 'net', '--out', 'net'])).stderr).toContain('no artifact')
+    if (cause === 'signal') return
+    expect((await laptop.run(['sync'])).code).toBe(4)
+    Object.assign(machine.proxy, { before: () => false, answer: () => null })
+    await machine.ok('sync')
+    expect(await laptop.ok('artifacts', 'get', 'net', '--out', 'net')).toContain('8 files')
+  },
+)
+
+it.concurrent('returns a digest reference in an outage, and gets the number later', async (context) => {
+  const site = siteOf(context)
+  const machine = await site.machine()
+  machine.proxy.answer = () => 503
+  const job = machine.begin([
+    'version = run.artifact("net", b"weights").wait()',
+    'print(version, read(version))',
+    `wait_for("${site.stop}")`,
+    'run.artifact("head", b"")',
+  ])
+  await printed(job, /net@sha256:\w{64} weights/)
+  machine.proxy.answer = () => null
+  writeFileSync(site.stop, '')
+  expect((await job.ended).stderr).toContain('returns a digest reference')
+  expect(await (await site.reader()).objects('artifacts', 'lineage', 'head', '--json')).toMatchObject([
+    { madeFrom: [{ what: 'net:1' }] },
+  ])
+})
+
+it('resolves the numbers of a run that was copied to the bucket', async (context) => {
+  const site = siteOf(context)
+  const machine = await site.machine()
+  await machine.script(['run.artifact("net", b"first")'])
+  await machine.script(['run.use(run.artifact("net", b"second").wait())'], ['--dir', 'local'])
+  await machine.ok('copy', 'latest', site.url, '--dir', 'local')
+  expect((await (await site.reader()).shown()).artifacts).toMatchObject({
+    newest: [{ version: 2 }],
+    used: ['net:2'],
+  })
+})
+
+it('reads a downloaded prefix, and starts anew in an emptied one', async (context) => {
+  const site = siteOf(context)
+  const machine = await site.machine()
+  await machine.train({ steps: 5, file: 'a' })
+  for (const key of await site.keys()) {
+    const path = join(machine.root, 'backup', key)
+    mkdirSync(dirname(path), { recursive: true })
+    writeFileSync(path, await site.get(key))
+    await site.bucket.delete(`${site.prefix}/${key}`)
+  }
+  expect(await machine.lossSteps('--dir', 'backup')).toEqual(range(5))
+  expect(await machine.ok('artifacts', 'get', 'model', '--out', 'out', '--dir', 'backup')).toContain('1 file')
+  expect(await machine.train({ steps: 2, file: 'a' })).toMatchObject({
+    stdout: expect.stringContaining('resumed false'),
+    stderr: expect.stringContaining('is no longer in the bucket'),
+  })
+  expect(await machine.ok('artifacts', 'get', 'model', '--out', 'again')).toContain('model:1')
+})
+
+const otherSiteOf = useServer()
+
+it('keeps equal names on two servers apart', async (context) => {
+  const machine = await siteOf(context).machine()
+  const elsewhere = { AWS_ENDPOINT_URL_S3: otherSiteOf(context).server.url }
+  await machine.train({ steps: 5, file: 'a' })
+  expect((await machine.run(['runs', '--json'], elsewhere)).stdout).toBe('')
+  expect((await machine.run(['artifacts', 'lineage', 'model'], elsewhere)).stderr).toContain('no artifacts')
+  expect((await machine.train({ steps: 9, use: 'model' })).stdout).toMatch(/last step 4[^]*used: a/)
+  expect(machine.cached().join()).not.toContain('diverged')
+})
+
+it('reports wrong credentials in doctor and init()', async (context) => {
+  const machine = await siteOf(context).machine({ AWS_SECRET_ACCESS_KEY: 'wrong' })
+  expect((await machine.run(['doctor'])).stdout).toMatch(/is\s+unavailable/)
+  expect(await machine.begin(['print("training")'], null).ended).toMatchObject({ code: 1, stdout: '' })
+})
+
+it('serves the cached dashboard while the bucket is stalled', async (context) => {
+  const site = siteOf(context)
+  await (await site.machine()).train({ steps: 5, file: 'a' })
+  const laptop = await site.reader()
+  const [address] = (await printed(
+    laptop.start(['ui', '--port', '0', '--no-token']),
+    /http:\/\/[\w.]+:\d+/,
+  )) as string[]
+  const ask = async (path: string) => (await fetch(address + path)).json()
+  await expect.poll(() => ask('/api/runs')).toMatchObject({ runs: [{ status: 'finished' }] })
+  await expect.poll(async () => JSON.stringify(await ask('/api/artifacts'))).toContain('model')
+  let release = () => {}
+  const stall = new Promise<void>((resolve) => (release = resolve))
+  laptop.proxy.before = () => stall
+  const chart = () => fetch(`${address}/api/series?metric=loss&run=${laptop.cached().at(-1)}`)
+  const waiting = chart()
+  await expect
+    .poll(() => ask('/api/runs'))
+    .toMatchObject({ runs: [{}], cached: { ageMs: expect.any(Number) } })
+  expect((await fetch(`${address}/page.css`)).ok).toBe(true)
+  release()
+  await waiting
+  await expect.poll(() => ask('/api/runs')).not.toHaveProperty('cached')
+  expect(await (await chart()).text()).toContain('"length":5')
+})
