@@ -182,9 +182,14 @@ export const OWN_TRIALS = [
   own({
     name: 'bucket-write', title: '8 ranks × 30 metrics × 2 steps/s to a bucket', script: 'bucket-write.js',
     measures: {
-      'requests': lower('per hour', '≤ 500'), 'sent': lower('MB per hour'),
+      'requests': lower('per hour', '≤ 700'), 'sent': lower('MB per hour'),
       'between commits': lower('s', '≤ 15'), 'resume of a lost machine': lower('requests', '≤ 20'),
     },
+  }),
+  own({
+    name: 'bucket-upload', title: "uploading a version, relative to boto3's transfer manager",
+    script: 'bucket-upload.js',
+    measures: { '1 GB': lower('×', '≤ 1.5'), '1,000 small files': lower('×', '≤ 1.5') },
   }),
   own({
     name: 'bucket-read', title: 'resuming and reading runs in a bucket', script: 'bucket-read.js',

@@ -1,14 +1,14 @@
-// Two jobs of 8 ranks × 30 metrics at 2 steps/s. One is counted for one pass of the indexer. The other's
-// machine is lost just before that pass, when a resume has the most to download.
+// Two jobs of 8 ranks × 30 metrics at 2 steps/s. One is counted for three passes of the indexer. The other's
+// machine is lost just before a pass, when a resume has the most to download.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { report } from '../kit.js'
 import { close, lose, proxy, requestsOf, root, start, trainer } from './bucket-kit.js'
 
-/** A pass covers 16,384 ledger entries, and a step has nine. */
-const SECONDS = 910
-const [WARM_UP_S, SAVE_AT, LOST_AFTER_S] = [60, 1500, 45]
+/** The first pass is after 30 s, and then there is one every 275 s. */
+const SECONDS = 825
+const [WARM_UP_S, SAVE_AT, LOST_AFTER_S] = [60, 1000, 45]
 const [stop, checkpoint] = [join(root, 'stop'), join(root, 'checkpoint.json')]
 
 const job = (machine, prefix, task) =>
