@@ -141,7 +141,7 @@ export class Aggregator {
     }, last)
     this.statusWriter = new StatusWriter({
       state, backends: this.backends, clock: this.clock, context: () => this.statusContext(),
-      shown: (status) => won.uploader?.withBacklog(status) ?? status,
+      openedAt: this.openedAt, shown: (status) => won.uploader?.withBacklog(status) ?? status,
       describe: (status) => this.parts.versions.describe(status),
       health: (now) => this.parts.diagnosis?.health(now) ?? state.health(now),
     })

@@ -11,6 +11,8 @@ export interface StatusWriterOptions {
   /** Adds what the state does not know. */
   describe: (status: RunStatus) => RunStatus
   state: State
+  /** When this aggregator started. */
+  openedAt: number
   /** All of them, `local` too: that one writes `status.json`. */
   backends: readonly Backend[]
   clock: () => number
@@ -21,11 +23,13 @@ export interface StatusWriterOptions {
 }
 
 /** A job that has delivered its data does not wait for the others to end. */
-function jobsOf({ roster }: State): Pick<RunStatus, 'liveJobs'> {
+export function jobsOf({ roster }: State, openedAt: number): Pick<RunStatus, 'liveJobs'> {
+  // The processes of a lost machine have not ended either, but they will not finish the run.
+  if (!roster.someoneLives(openedAt)) return {}
   const owners = roster.recent.map((one) => one.unpack()).filter(({ origin }) => origin.role !== 'agent')
   if (owners.every(({ origin }) => origin.meeting === owners[0]!.origin.meeting)) return {}
   const live = new Set(owners.filter(({ ended }) => ended === null).map(({ origin }) => origin.meeting))
-  return live.size === 0 ? {} : { liveJobs: [...live] }
+  return { liveJobs: [...live] }
 }
 
 /** The next job of their role may take their place. */
@@ -76,7 +80,7 @@ export class StatusWriter {
     const now = clock()
     return this.options.describe({
       ...statusOf(state, { ...context(), health: this.health }, now),
-      ...jobsOf(state), ...unheardOf(state, now),
+      ...jobsOf(state, this.options.openedAt), ...unheardOf(state, now),
     })
   }
 
