@@ -56,14 +56,23 @@ async function begin(dir: string) {
   return { net, homeOf, on, ok, train }
 }
 
+/** Stands for credentials that may only read. */
+const READ_ONLY_PROXY = `http.createServer(({ method, url: path, headers }, answer) => {
+  if (method !== 'GET' && method !== 'HEAD') return answer.writeHead(403).end()
+  const pass = (got) => got.pipe(answer.writeHead(got.statusCode, got.headers))
+  http.get({ host: '127.0.0.1', port: 9000, method, path, headers }, pass)
+}).listen(9001, '127.0.0.1')`
+
 it('survives the loss of both machines, and is evaluated from a third', async () => {
   const { net, homeOf, on, ok, train } = await begin('s3://lab/runs')
   mkdirSync(join(homeOf(LAPTOP), 'data/lab'), { recursive: true })
   const login = { MINIO_ROOT_USER: 'lab-key', MINIO_ROOT_PASSWORD: 'lab-secret', MINIO_UPDATE: 'off' }
   on(LAPTOP, [await minioProgram(), 'server', '--quiet', '--address', ':9000', 'data'], login)
+  on(LAPTOP, [process.execPath, '-e', READ_ONLY_PROXY])
   for (const node of train(0, 1)) await printed(node, 'ckpt:1')
-  const read = (steps: string) => ok(LAPTOP, ...JOB, 'read', steps)
-  await expect.poll(() => ok(LAPTOP, ...RANKZERO, 'status'), { interval: 4000 }).toContain('ckpt:1')
+  const laptop = (...argv: string[]) => ok(LAPTOP, 'AWS_ENDPOINT_URL=http://127.0.0.1:9001', ...argv)
+  const read = (steps: string) => laptop(...JOB, 'read', steps)
+  await expect.poll(() => laptop(...RANKZERO, 'status'), { interval: 4000 }).toContain('ckpt:1')
   await expect.poll(() => read('1'), { interval: 4000 }).toBe('2\n')
   for (const host of [0, 1]) net.lose(host)
   for (const path of [homeOf(0), homeOf(1), join(homeOf(LAPTOP), 'out-1')])
@@ -77,9 +86,9 @@ it('survives the loss of both machines, and is evaluated from a third', async ()
   )
   await ok(4, ...RESUME, '--role', 'eval', '--', ...JOB, 'evaluate', '2')
   expect(await read('2')).toBe('4\n')
-  const { madeFrom } = JSON.parse(await ok(LAPTOP, ...RANKZERO, 'artifacts', 'lineage', 'report', '--json'))
+  const { madeFrom } = JSON.parse(await laptop(...RANKZERO, 'artifacts', 'lineage', 'report', '--json'))
   expect(madeFrom).toMatchObject([{ what: 'ckpt:2', further: [{ what: 'ckpt:1' }] }])
-  expect(JSON.parse(await ok(LAPTOP, ...RANKZERO, 'export', '--metric', 'score'))).toMatchObject({ step: 2 })
+  expect(JSON.parse(await laptop(...RANKZERO, 'export', '--metric', 'score'))).toMatchObject({ step: 2 })
 })
 
 it.each([true, false])(
