@@ -32,7 +32,7 @@ it('files stay on their host, count as pending, and complete the version when th
   }))
   expect(await Promise.all(ranks.map(({ ended }) => ended))).toMatchObject([
     { code: 0, stderr: expect.stringMatching(/ckpt:1 .* is incomplete.* stored on h1/) },
-    { code: 0, stderr: '' },
+    { code: 0, stderr: expect.stringMatching(/^rankzero: rank 1: artifact ckpt stays on this node: .*\n$/) },
   ])
   await until('the end of the run', 60_000, () => place.picture()?.state === 'ended')
   expect(versionsOf(place)).toMatchObject([{ state: 'incomplete', missing: [1], files: 1 }])
