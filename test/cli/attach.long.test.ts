@@ -78,9 +78,9 @@ describe('RUN', () => {
     expect(() => findRun(dir, 'k')).toThrow(/key in project other.*key in project default/)
   })
 
-  it('is an error if it means one run as an ID, key or name, and another otherwise', () => {
+  it('is a key or name rather than a part of an ID, and an error if key and name differ', () => {
     const [byId, keyed] = [stored({}, '000b17'), stored({ key: 'b17', name: '20' })]
-    expect(() => findRun(dir, 'b17')).toThrow(`${byId} (ID), ${keyed} (key in project default)`)
+    expect([findRun(dir, 'b17').run, findRun(dir, '0b17').run]).toEqual([keyed, byId])
     expect(findRun(dir, '20').run).toBe(keyed)
     const [paper, renamed] = [stored({ key: 'baseline', name: 'paper' }), stored({ name: 'baseline' })]
     expect(() => findRun(dir, 'baseline')).toThrow(`${paper} (key in project default), ${renamed} (name in`)
