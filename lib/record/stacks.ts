@@ -41,8 +41,10 @@ export interface StackSample {
   device?: DeviceState
   /** The main thread reads standard input. */
   prompt?: boolean
-  /** Some thread is saving or loading a checkpoint, or compiling. */
+  /** Some thread is in `fsync`, or blocked in disk I/O. */
   isInLongCall?: boolean
+  /** The stack of another thread that is saving or loading a checkpoint, or compiling. */
+  longCall?: StackFrame[]
   /** Why there are no frames. */
   error?: string
   helpers?: HelperWork
@@ -65,9 +67,20 @@ const LONG_CALLS = [
   /\/(?:torch\/utils\/cpp_extension|(?:triton\/compiler|jax\/_src)\/compiler)\.py /,
 ]
 
-/** Whether a thread is saving or loading a checkpoint, or compiling. These can block for any time. */
+const isLongCall = ({ file, function: name }: StackFrame): boolean =>
+  LONG_CALLS.some((call) => call.test(`${file} ${name}`))
+
+export const isCollective = ({ file }: StackFrame): boolean => C10D_FILE.test(file)
+
+/**
+ * Whether a thread is saving or loading a checkpoint, or compiling, which can block for any time. A thread
+ * that has called a collective from there only waits for other ranks.
+ */
 export const isInLongCall = (frames: readonly StackFrame[]): boolean =>
-  frames.some(({ file, function: name }) => LONG_CALLS.some((call) => call.test(`${file} ${name}`)))
+  frames.findLastIndex(isLongCall) > frames.findLastIndex(isCollective)
+
+export const isInLoader = (frames: readonly StackFrame[]): boolean =>
+  frames.some(({ file }) => file.includes('/torch/utils/data/'))
 
 const isFrame = (frame: Partial<StackFrame> | null): frame is StackFrame =>
   typeof frame?.file === 'string' && typeof frame.function === 'string' && typeof frame.line === 'number'
@@ -99,7 +112,7 @@ export function hostWaitOf(
   counters: Readonly<Record<string, number>>,
 ): string | undefined {
   if (counters['group'] === 1) return 'init_process_group'
-  const call = frames.find(({ file }) => C10D_FILE.test(file))
+  const call = frames.find(isCollective)
   if (call !== undefined) return call.function.replace(/^_+/, '')
   return (counters['waiting'] ?? 0) > 0 ? 'a collective' : undefined
 }

@@ -296,6 +296,60 @@ describe('on GPUs', () => {
   })
 })
 
+describe('a thread that saves, loads or compiles', () => {
+  const SAVE = frame('save', 1, `${TORCH}/serialization.py`)
+  const CHECKPOINT = frame('save_checkpoint', 1)
+  const CALLS: [string, (rank: Rank) => unknown][] = [
+    ['torch.save', ({ stack }) => stack.frames.push(SAVE)],
+    ['fsync', ({ stack }) => (stack.isInLongCall = true)],
+    ['another thread', ({ stack }) => (stack.longCall = [SAVE])],
+    ['torch.compile', ({ counters }) => (counters['compiling'] = 1)],
+    ['a build', ({ stack }) => stack.frames.push(frame('load', 1, `${TORCH}/utils/cpp_extension.py`))],
+  ]
+
+  describe.each([[[0]], [[0, 1, 2]]])('while ranks %j are in no collective', (absent) => {
+    it.each(CALLS)('is reported after five idle minutes in %s, and never aborted', (_, enter) => {
+      const job = new Job(3, absent, 'abort')
+      enter(job.ranks[0]!)
+      expect(job.run(280)).toEqual([])
+      const [finding] = job.run(600)
+      const { frames, longCall = frames } = job.ranks[0]!.stack
+      expect(finding!.stacks).toContainEqual(expect.objectContaining({ frames: longCall }))
+      expect([finding!.ranks, job.aborted.size]).toEqual([[0], 0])
+    })
+  })
+
+  it.each<[string, number, (rank: Rank) => unknown]>([
+    ['computes at one line', 0, ({ os, stack }) => [(os.mainCpuMs += 50), (stack.frames = [SAVE])]],
+    ['writes slowly', 0, ({ os, stack }) => [os.ioBytes++, (stack.frames = [SAVE])]],
+    ['compiles', 0, ({ os, counters }) => [(os.mainCpuMs += 50), (counters['compiling'] = 1)]],
+    [
+      'writes beside a collective',
+      1,
+      ({ helpers, stack }) => [(helpers.ioBytes += 1e6), (stack.longCall = [SAVE])],
+    ],
+  ])('is no hang while it %s', (_, rank, work) => {
+    const job = new Job(3, [0], 'abort')
+    expect(job.run(700, () => work(job.ranks[rank]!))).toEqual([])
+  })
+
+  it('is reported in the usual time inside a DataLoader, but not aborted', () => {
+    const job = new Job(3, [2], 'abort')
+    job.ranks[2]!.counters['loading'] = 1
+    job.ranks[2]!.stack.frames.push(SAVE)
+    expect([job.run(25), job.aborted.size]).toMatchObject([[{ ranks: [2] }], 0])
+  })
+
+  it.each([
+    ['a barrier', [CHECKPOINT, frame('barrier', 1, `${TORCH}/distributed/distributed_c10d.py`)]],
+    ['Work.wait()', [CHECKPOINT]],
+  ])('prevents no abort while it waits in %s', (_, frames) => {
+    const job = new Job(3, [2], 'abort')
+    job.ranks[0]!.stack.frames = frames
+    expect(job.run(25, () => (job.ranks[0]!.os.mainCpuMs += 1000))).toMatchObject([{ aborted: true }])
+  })
+})
+
 describe('no hang', () => {
   const pdb = frame('interaction', 1, '/usr/lib/python3.11/pdb.py')
   const call = frame('_call_impl', 1, `${TORCH}/nn/modules/module.py`)
@@ -303,16 +357,6 @@ describe('no hang', () => {
     ['evaluates', ({ counters }) => counters['batches']!++],
     ['runs a bare module on a device', (rank, t) => (rank.stack.frames = [call, frame('forward', t % 7)])],
     ['saves to a slow disk', ({ os }) => (os.ioBytes += 4096)],
-    [
-      'is in torch.save',
-      (rank) => (rank.stack.frames = [MAIN, frame('save', 1, `${TORCH}/serialization.py`)]),
-    ],
-    ['saves in another thread', ({ stack }) => (stack.isInLongCall = true)],
-    ['compiles', ({ counters }) => (counters['compiling'] = 1)],
-    [
-      'builds an extension',
-      (rank) => (rank.stack.frames = [frame('load', 1, `${TORCH}/utils/cpp_extension.py`)]),
-    ],
     ['downloads in other threads', ({ helpers }) => (helpers.ioBytes += 100_000)],
     ['waits for compile workers', ({ helpers }) => (helpers.cpuMs += 300)],
     [

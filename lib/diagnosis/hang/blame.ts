@@ -42,10 +42,13 @@ export function markRanksAhead(ranks: readonly RankWatch[]): void {
   }
 }
 
-/** Null if no rank waits. Call `markRanksAhead` first. */
+/** Null if no rank waits or is in a long call. Call `markRanksAhead` first. */
 export function blame(ranks: readonly RankWatch[]): Blame | null {
   const waiting = ranks.filter(({ collective }) => collective !== undefined)
-  if (waiting.length === 0) return null
+  if (waiting.length === 0) {
+    const culprits = ranks.filter(({ longCall }) => longCall !== null)
+    return isFilled(culprits) ? { cause: 'absent', culprits, waiting } : null
+  }
   const isAnyAwaited = waiting.some(({ pending }) => pending?.members === undefined)
   const awaited = new Set(isAnyAwaited ? [] : waiting.flatMap(({ pending }) => pending!.members!))
   const absent = ranks.filter(
@@ -150,7 +153,7 @@ export function describe(
   const keyOf = (rank: RankWatch): string => `${rank.process.alive} ${rank.collective} ${placeOf(rank)}`
   const who = clauses(groupBy(culprits, keyOf), (ranks) => culpritClause(ranks, withSize))
   const loaders = new Set(culprits.map(loaderOf))
-  const text = `${who}${when}${loaders.size === 1 ? loaderOf(culprits[0]!) : ''}; ${waits}`
+  const text = `${who}${when}${loaders.size === 1 ? loaderOf(culprits[0]!) : ''}${waits && `; ${waits}`}`
   // A role name keeps its case.
   return text.replace(/^rank/, 'Rank')
 }

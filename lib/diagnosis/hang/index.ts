@@ -113,8 +113,11 @@ class LaunchWatch {
     if (pause < limits.HANG_MS || !hasStacks || hasCrashed(launch, this.#since, input)) return
     const found = blameOf(launch, ranks)
     if (found === null) return
-    const working = possiblyWorking(found, ranks)
-    if (pause < this.#patience(found, ranks, working.length > 0)) return
+    const isUnseen = (rank: RankWatch): boolean => mayWorkUnseen(found, rank)
+    const working = ranks.filter((rank) => rank.longCall !== null || isUnseen(rank))
+    const isPatient =
+      found.waiting.length === 0 || working.some((rank) => rank.longCall === 'other' || isUnseen(rank))
+    if (pause < this.#patience(found, ranks, isPatient)) return
     const finding = findingOf(launch, ranks, found, this.#since)
     this.#hungAt = new Map(ranks.map((rank) => [rank, rank.work]))
     if (onHang === 'abort' && working.length > 0) {
@@ -138,6 +141,8 @@ class LaunchWatch {
     const pause = input.now - this.#since
     const living = ranks.filter(({ process }) => process.alive && process.pool !== true)
     if (pause < limits.SAMPLE_MS_MAX || living.length < 2 || ranks.length < launch.worldSize) return
+    // Without /proc, a rank that computes looks idle.
+    if (living.some(({ process }) => process.os.mainCpuMs === undefined)) return
     const hasStacks = requestStacks(ranks, input.now, limits.SAMPLE_MS_MAX, actions)
     if (pause < limits.IDLE_MS || !hasStacks || hasCrashed(launch, this.#since, input)) return
     const finding = findingOf(launch, ranks, { cause: 'unknown', culprits: [], waiting: living }, this.#since)
@@ -177,10 +182,8 @@ function requestStacks(
 const hasGroup = ({ process }: RankWatch): boolean => (process.counters['group'] ?? 0) > 0
 
 /** Without a culprit, the other ranks may be waiting for any GPU that is not known to have arrived. */
-function possiblyWorking({ cause }: Blame, ranks: readonly RankWatch[]): RankWatch[] {
-  const mayBeLate = (rank: RankWatch): boolean => rank.isDeviceBusy && rank.device?.state !== 'waiting'
-  return ranks.filter((rank) => rank.mayBeWorking || (cause === 'unknown' && mayBeLate(rank)))
-}
+const mayWorkUnseen = ({ cause }: Blame, rank: RankWatch): boolean =>
+  rank.mayBeWorking || (cause === 'unknown' && rank.isDeviceBusy && rank.device?.state !== 'waiting')
 
 const livingIds = ({ processes }: Launch): string[] =>
   processes.filter(({ alive }) => alive).map(({ id }) => id)
@@ -212,7 +215,8 @@ function hasCrashed(launch: Launch, since: number, { findings }: DetectorInput):
 function blameOf(launch: Launch, ranks: readonly RankWatch[]): Blame | null {
   const found = blame(ranks)
   if (found === null || ranks.length >= launch.worldSize) return found
-  const isConnecting = found.waiting.every(({ process }) => process.counters['group'] === 1)
+  const isConnecting =
+    found.waiting.length > 0 && found.waiting.every(({ process }) => process.counters['group'] === 1)
   return isConnecting ? { ...found, cause: 'unknown', culprits: [] } : null
 }
 
@@ -223,7 +227,7 @@ function findingOf(launch: Launch, ranks: readonly RankWatch[], found: Blame, si
   const seen = new Set(launch.processes.map(({ rank }) => rank))
   const unseen = Array.from({ length: launch.worldSize }, (_, rank) => rank).filter((rank) => !seen.has(rank))
   const culprits = found.culprits.map(({ process }) => process.rank)
-  const stacks = groupStacks(ranks.map(stackOf))
+  const stacks = groupStacks([...ranks.map(stackOf), ...ranks.flatMap(longCallOf)])
   const hasCulprit = (stack: (typeof stacks)[number]): number => Number(culprits.includes(stack.ranks[0]!))
   return {
     id: `${idPrefix(launch)}${ranks.reduce((sum, { work }) => sum + work, 0)}`,
@@ -237,6 +241,9 @@ function findingOf(launch: Launch, ranks: readonly RankWatch[], found: Blame, si
     since,
   }
 }
+
+const longCallOf = ({ process: { rank, role }, sample }: RankWatch): RankStack[] =>
+  sample?.longCall === undefined ? [] : [{ rank, role, frames: sample.longCall }]
 
 function stackOf({ process, sample, collective, isStopped }: RankWatch): RankStack {
   const { rank, role, alive } = process

@@ -1,13 +1,15 @@
 /** Tells from the counters, /proc facts and stacks of one process whether it works, waits or is stuck. */
 import {
   collectiveOf,
-  hostWaitOf,
-  isInLongCall,
-  stackSampleOf,
   type DeviceState,
   type HelperWork,
+  hostWaitOf,
+  isCollective,
+  isInLoader,
+  isInLongCall,
   type PendingCollective,
   type StackSample,
+  stackSampleOf,
 } from '../../record/stacks.ts'
 import type { ObservedProcess } from '../types.ts'
 import {
@@ -86,6 +88,25 @@ export class RankWatch {
     )
   }
 
+  /**
+   * Whether a thread is saving, loading or compiling, which prevents an abort. `loader`: only for a
+   * DataLoader, where that takes no longer than any other way to read a sample.
+   */
+  get longCall(): 'loader' | 'other' | null {
+    if (this.isStopped || !this.process.alive) return null
+    const { frames = [], longCall, isInLongCall: isSyncing = false } = this.sample ?? {}
+    const isMain = this.#isMainInLongCall()
+    if (isSyncing || (longCall !== undefined && !isInLoader(longCall))) return 'other'
+    if (isMain && this.process.counters['loading'] !== 1 && !isInLoader(frames)) return 'other'
+    return isMain || longCall !== undefined ? 'loader' : null
+  }
+
+  #isMainInLongCall(): boolean {
+    const [frames, { counters }] = [this.sample?.frames ?? [], this.process]
+    if (frames.some(isCollective)) return isInLongCall(frames)
+    return counters['compiling'] === 1 || (isInLongCall(frames) && hostWaitOf(frames, counters) === undefined)
+  }
+
   /** It shows no progress, but may be working in a way that cannot be seen. */
   get mayBeWorking(): boolean {
     const { alive, os, counters } = this.process
@@ -126,8 +147,13 @@ export class RankWatch {
     this.#state = STATE_COUNTERS.map((name) => counters[name]).join()
     const record = records.findLast(({ type }) => type === 'stack')
     const hasWorked = record !== undefined && this.#takeSample(stackSampleOf(record), now)
-    const isCompiling = counters['compiling'] === 1 && this.process.alive && !this.isStopped
-    if (this.#work !== work || hasWorked || isCompiling) return 'worked'
+    if (this.#work !== work || hasWorked) return 'worked'
+    if (this.#isMainInLongCall()) {
+      // A host spins while it copies from a GPU that waits in a collective.
+      const maySpin = this.device?.state === 'waiting' || (this.isDeviceBusy && Boolean(this.pending))
+      const hasIo = (this.process.os.ioBytes ?? 0) !== this.#start.ioBytes
+      if (hasIo || (this.#isBusy() && (!maySpin || counters['compiling'] === 1))) return 'worked'
+    }
     // A rank that waits may spin, or exchange keep-alives with the store.
     const isWaiting = hostWaitOf(this.sample?.frames ?? [], counters) !== undefined
     if (!isWaiting && (this.#hasIo(now) || (this.#hasMoved && this.#isBusy()))) return 'worked'
@@ -143,15 +169,18 @@ export class RankWatch {
 
   #takeSample(sample: StackSample, now: number): boolean {
     const [previous, wasPending, wasPassed] = [this.sample, this.pending, this.device?.passed]
+    const wasInLongCall = previous !== null && this.longCall !== null
     this.sample = sample
     this.samples++
-    if (sample.isInLongCall === true || isInLongCall(sample.frames)) return true
+    if (wasInLongCall && this.longCall === null) return true
     if (sample.pending !== undefined) this.pending = sample.pending
     this.device = sample.device ?? this.device
     if (wasPassed !== undefined && wasPassed !== this.device?.passed) return true
     if (wasPending !== undefined && JSON.stringify(wasPending) !== JSON.stringify(this.pending)) return true
+    const hasBusyHelpers = this.#helpersWork(sample.helpers, now)
+    if (hasBusyHelpers && (sample.longCall !== undefined || sample.isInLongCall === true)) return true
     // NCCL's proxy thread spins while a collective is unfinished.
-    const helpersWork = this.#helpersWork(sample.helpers, now) && this.collective === undefined
+    const helpersWork = hasBusyHelpers && this.collective === undefined
     if (hostWaitOf(sample.frames, this.process.counters) !== undefined) return false
     const isComparable = previous !== null && previous.frames.length > 0 && sample.frames.length > 0
     const hasMoved = isComparable && JSON.stringify(previous.frames) !== JSON.stringify(sample.frames)
