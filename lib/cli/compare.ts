@@ -5,11 +5,12 @@ import { printable } from '../base/printable.ts'
 import { say } from '../base/terminal.ts'
 import { RunReader } from '../read.ts'
 import {
+  type AtStep,
   compareSeries,
+  compareSummaries,
+  type Difference,
   differingParams,
   differingProvenance,
-  type AtStep,
-  type Difference,
   type MetricComparison,
   type Series,
 } from '../reader/core-compare.ts'
@@ -17,7 +18,7 @@ import { textOf } from '../reader/core-filter-fields.ts'
 import { findRun, type FoundRun } from '../reader/find-run.ts'
 import { readRun } from '../reader/run-summary.ts'
 import { Viewer } from '../reader/status-watcher.ts'
-import { DEFAULT_ROLE } from '../record/index.ts'
+import { DEFAULT_ROLE, globToRegExp } from '../record/index.ts'
 import { command, dirOf, type Exit, type Shared } from './define.ts'
 import { brief, table } from './io/output.ts'
 import { streamSink } from './io/sink.ts'
@@ -29,17 +30,24 @@ interface Flags extends Shared {
   json?: true
 }
 
-type Metric = { metric: string; role: string } & MetricComparison
+/** `checked`: whether a difference fails `--check`. */
+type Metric = { metric: string; role: string; checked: boolean } & MetricComparison
 type Section = 'params' | 'code' | 'packages' | 'hardware'
 
 interface Comparison extends Record<Section, Difference[]> {
   runs: { run: string; name: string }[]
   tolerance: number
   metrics: Metric[]
+  summary: (Difference & { differs: boolean; checked: boolean })[]
 }
 
 /** They measure the machine, so no two runs agree. */
 const TIMINGS = /^(sys|torch|time)\//
+/** The same holds for these metrics of Hugging Face's Trainer, but they are shown. */
+const TRAINER_TIMINGS = new RegExp(
+  '^(train|eval|test)[/_](.+_)?' +
+    '(runtime|(samples|steps|tokens)_per_second|(jit_compilation|model_preparation)_time)$',
+)
 const TITLES: Record<Section, string> = {
   params: 'hyperparameter',
   code: 'code',
@@ -58,12 +66,20 @@ export const compareCommand = (exit: Exit): Command =>
     .argument('<RUN...>', 'Two or more runs')
     .option(
       '--metric <GLOB>',
-      'Compare only metrics that match GLOB; repeatable (default: all but sys/*, torch/* and time/*)',
+      'Compare only metrics and summary values that match GLOB; ' +
+        'repeatable (default: all but sys/*, torch/* and time/*)',
       (glob, globs: string[] | undefined) => [...(globs ?? []), glob],
     )
     .option('--tolerance <X>', 'Ignore absolute differences up to X (default: 0)')
-    .option('--check', 'Exit with status 1 if a metric differs or has other steps, or if there is none')
-    .option('--json', 'Print one JSON object: runs, params, code, packages, hardware, metrics, tolerance')
+    .option(
+      '--check',
+      'Exit with status 1 if a metric differs or has other steps, or if there is none. ' +
+        'Summary values and timings count only if --metric selects them',
+    )
+    .option(
+      '--json',
+      'Print one JSON object: runs, params, code, packages, hardware, metrics, summary, tolerance',
+    )
     .addHelpText('after', '\nExample:\n  rankzero compare dp8 tp2-dp4 --metric loss --tolerance 1e-3 --check')
     .action(async (words: string[], flags: Flags) => {
       if (words.length < 2)
@@ -74,7 +90,7 @@ export const compareCommand = (exit: Exit): Command =>
       const sink = streamSink(process.stdout)
       await sink.write(flags.json ? `${JSON.stringify(comparison, asJson)}\n` : tablesOf(comparison))
       await sink.end()
-      const { metrics } = comparison
+      const metrics = [...comparison.metrics, ...comparison.summary].filter(({ checked }) => checked)
       if (metrics.length === 0) say('there is no metric to compare; check --metric')
       if (flags.check && (metrics.length === 0 || metrics.some((one) => one.differs))) exit(EXIT.unbalanced)
     })
@@ -102,13 +118,20 @@ async function compare(
   const metrics = [...new Set(series.flatMap((one) => [...one.keys()]))].sort().map((key) => {
     const [metric = '', role = DEFAULT_ROLE] = key.split('\0')
     const each = series.map((one) => one.get(key) ?? { steps: [], values: [] })
-    return { metric, role, ...compareSeries(each, tolerance) }
+    const checked = globs !== undefined || !TRAINER_TIMINGS.test(metric)
+    return { metric, role, ...compareSeries(each, tolerance), checked }
   })
+  const patterns = (globs ?? ['*']).map(globToRegExp)
+  const results = compareSummaries(
+    readings.map(({ summary }) => summary),
+    tolerance,
+  ).filter(({ name }) => patterns.some((pattern) => pattern.test(name)))
   return {
     runs: readings.map(({ summary: { run, name } }) => ({ run, name })),
     params: differingParams(readings.map(({ summary }) => summary)),
     ...differingProvenance(statuses),
     metrics,
+    summary: results.map((one) => ({ ...one, checked: globs !== undefined })),
     tolerance,
   }
 }
@@ -127,7 +150,7 @@ function seriesOf(found: FoundRun, globs: string[] | undefined): Map<string, Ser
   return all
 }
 
-function tablesOf({ runs, metrics, ...sections }: Comparison): string {
+function tablesOf({ runs, metrics, summary, ...sections }: Comparison): string {
   const isNamed = new Set(runs.map(({ name }) => name || null).filter(Boolean)).size === runs.length
   const labels = runs.map(({ run, name }) => printable(isNamed ? name : run))
   const all = Object.keys(TITLES) as Section[]
@@ -138,6 +161,7 @@ function tablesOf({ runs, metrics, ...sections }: Comparison): string {
   if (same.length > 0) tables.push(`no recorded difference: ${same.join(', ')}\n`)
   const head = ['metric', 'last common step', ...labels, 'first difference']
   if (metrics.length > 0) tables.push(table(head, metrics.map(metricRow)))
+  if (summary.length > 0) tables.push(table(['summary', ...labels], summary.map(differenceRow)))
   return tables.join('\n')
 }
 
@@ -163,12 +187,18 @@ function metricRow({
   last,
   firstDifference,
   differs,
+  checked,
 }: Metric): (string | number | null)[] {
   const name = printable(role === DEFAULT_ROLE ? metric : `${metric}/role/${role}`)
   const counts = steps.every((count) => count === steps[0]) ? 'the steps differ' : `${steps.join(', ')} steps`
   const verdict =
     firstDifference !== null ? apartText(firstDifference) : differs ? `none, but ${counts}` : 'none'
-  return [name, last?.step ?? null, ...steps.map((_, at) => brief(last?.values[at] ?? null)), verdict]
+  return [
+    name,
+    last?.step ?? null,
+    ...steps.map((_, at) => brief(last?.values[at] ?? null)),
+    verdict + (differs && !checked ? ' (not checked)' : ''),
+  ]
 }
 
 function apartText({ step, values }: AtStep): string {

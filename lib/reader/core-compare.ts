@@ -103,3 +103,18 @@ export function compareSeries(all: readonly Series[], tolerance: number): Metric
   const isApart = firstDifference !== null || steps.some((own) => own !== count)
   return { steps, commonSteps: count, last, firstDifference, differs: isApart }
 }
+
+/** All values that were assigned to `run.summary`, sorted by name. */
+export const compareSummaries = (
+  runs: readonly ListedRun[],
+  tolerance: number,
+): (Difference & { differs: boolean })[] =>
+  [...namesOf(runs, 'summary')].sort().map((name) => {
+    const values = runs.map((run) => fieldOf(run, `summary:${name}`))
+    const areNumbers = values.every((value) => typeof value === 'number')
+    return {
+      name,
+      values,
+      differs: areNumbers ? areApart(values, tolerance) : differs(runs, `summary:${name}`),
+    }
+  })
