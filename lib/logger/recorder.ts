@@ -76,7 +76,7 @@ export class Recorder {
     this.#shapes = new Shapes(({ id, names }) => { journal.define(id, names, wallMs()) })
   }
 
-  log(values: Values, options?: LogOptions | number): void {
+  log(values: Values, options?: LogOptions<unknown> | number): void {
     if (this.#busy) return this.#nestLog(values, options)
     this.#busy = true
     this.#logNow(values, options)
@@ -340,7 +340,7 @@ export class Recorder {
     return this.#busy
   }
 
-  #logNow(values: Values, options: LogOptions | number | undefined): void {
+  #logNow(values: Values, options: LogOptions<unknown> | number | undefined): void {
     try {
       if (this.#ended) return this.#refuseLate(values)
       // Locals, not fields: a field that holds a double is a write to the heap.
@@ -545,7 +545,7 @@ export class Recorder {
   }
 
   /** Apart from log(): a closure there would cost an allocation in every call. */
-  #nestLog(values: Values, options: LogOptions | number | undefined): void {
+  #nestLog(values: Values, options: LogOptions<unknown> | number | undefined): void {
     this.#nest(() => this.#logNow(values, options), values)
   }
 

@@ -47,19 +47,19 @@ export interface StateDict {
   rankzero: string
 }
 
-/** Options of `log()`. */
-export interface LogOptions {
+/** Options of `log()`, which takes a `number` or a `bigint` for `Count`. */
+export interface LogOptions<Count = any> {
   /**
    * Training step, an integer from 0 to 2^53-1. A call with an invalid step is dropped. Defaults to the step
    * of the previous call, or the next step if one of these metrics already has a value there. The first step
    * is 0, the step after `lastStep`, or the step passed to `resume()`.
    */
-  step?: number | bigint
+  step?: Count
   /**
    * Weight of these values in the mean across ranks, such as the batch size. Defaults to 1, which is also
    * used if the weight is not finite and positive.
    */
-  weight?: number | bigint
+  weight?: Count
 }
 
 /**
@@ -281,8 +281,8 @@ export interface Run<Config extends object = Record<string, unknown>> {
   readonly id: string | null
   /** Run directory on the head node, or null until this process has received it. */
   readonly dir: string | null
-  /** The `config` passed to `init()`. */
-  readonly config: Readonly<Config>
+  /** The `config` passed to `init()`. Its keys keep their types, and any string can index it. */
+  readonly config: Readonly<Config> & Readonly<Record<string, any>>
   /** Summary of what this process has logged. Assign to a key to store a result with the run. */
   readonly summary: Summary
   /**
@@ -290,7 +290,9 @@ export interface Run<Config extends object = Record<string, unknown>> {
    * @param values One value per metric.
    * @param options Step and weight, or just the step.
    */
-  log<T = Values>(values: Values | (T & ValuesOf<T>), options?: LogOptions | number | bigint): void
+  log<T = Values>(
+    values: Values | (T & ValuesOf<T>), options?: LogOptions<number | bigint> | number | bigint,
+  ): void
   /**
    * Logs hyperparameters. Identical values from several ranks are shown once.
    * @param values JSON-serializable values by name.

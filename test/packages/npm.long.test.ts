@@ -39,6 +39,12 @@ it.each([
   ['preserve', 'bundler', 'types.ts'],
 ])('compiles a strict program with module %s', async (module, resolution, name) => {
   place.copy('types.ts.txt', name)
+  // Each compiled against the release that it is named after, and is never edited.
+  const released = readdirSync(join(import.meta.dirname, 'releases')).map((file) => {
+    const copy = file.replace('ts.txt', name)
+    place.copy(join('releases', file), copy)
+    return copy
+  })
   const flags = [
     '--module',
     module,
@@ -49,7 +55,15 @@ it.each([
     '--types',
     'node',
   ]
-  const done = await place.run([toolOf('tsc'), '--noEmit', '--strict', '--esModuleInterop', ...flags, name])
+  const done = await place.run([
+    toolOf('tsc'),
+    '--noEmit',
+    '--strict',
+    '--esModuleInterop',
+    ...flags,
+    name,
+    ...released,
+  ])
   expect(done).toMatchObject({ code: 0, stdout: '' })
 })
 
