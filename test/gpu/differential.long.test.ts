@@ -31,6 +31,8 @@ onEachBackend((backend) => {
     expect(Object.keys(without).length).toBeGreaterThanOrEqual(14)
     expect(failed).toEqual(['exit_status'])
     expect(without['compiled_autograd']!.ranks[0]!['graphs']).toHaveLength(2)
+    const contexts = without['unselected_device']?.ranks.map((rank) => rank['contexts'])
+    expect(contexts).toEqual(kind === 'cuda' ? [0b10, 0b100] : undefined)
     for (const name of Object.keys(without))
       test.expect.soft(outcomes[name], `${name}\n${stderr}`).toEqual(without[name])
 

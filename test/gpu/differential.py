@@ -48,11 +48,13 @@ def run_rank(workload, rank, folder):
     os.environ.update(RANK=str(rank), LOCAL_RANK=str(rank), WORLD_SIZE="2", CUDASIM_DIR=str(folder))
     os.environ["RANKZERO_ROLE"] = workload.__name__
     device = torch.device("cpu") if KIND == "cpu" else torch.device("cuda", rank)
-    if KIND == "cuda":
+    backend = "gloo"
+    if workload is workloads.unselected_device:
+        device = torch.device("cuda", rank + 1)
+    elif KIND == "cuda":
         torch.cuda.set_device(device)
-    dist.init_process_group(
-        "gloo" if KIND == "cpu" else "nccl", "file://%s/store" % folder, rank=rank, world_size=2
-    )
+        backend = "nccl"
+    dist.init_process_group(backend, "file://%s/store" % folder, rank=rank, world_size=2)
     if "RANKZERO_MEETING" in os.environ:
         import rankzero
 

@@ -2,6 +2,7 @@
 
 import copy
 import gc
+import sys
 import weakref
 
 import torch
@@ -231,6 +232,20 @@ def copied_model(device):
     return train(device, copy.deepcopy(train(device, network(device))))
 
 
+def unselected_device(device):
+    """On GPUs 1 and 2, without `set_device`. With AdamW, PyTorch itself would create a context on GPU 0."""
+    model = network(device)
+    optimizer = torch.optim.SGD(model.parameters(), lr=0.1)
+    for _ in range(30):
+        loss = model(torch.ones(4, 8, device=device)).sum()
+        loss.backward()
+        optimizer.step()
+        if "rankzero" in sys.modules:
+            sys.modules["rankzero"].log({"loss": loss})
+        loss.item()
+    return model
+
+
 def exit_status(device):
     train(device, network(device))
     raise SystemExit(3)
@@ -241,6 +256,6 @@ ON_BOTH = [
     *(compiled_model, compiled_adam, compiled_full_step, compiled_collective, compiled_autograd),
     *(copied_model, exit_status),
 ]
-WORKLOADS = {"cpu": [*ON_BOTH, power_sgd_hook], "cuda": [*ON_BOTH, cuda_graph]}
+WORKLOADS = {"cpu": [*ON_BOTH, power_sgd_hook], "cuda": [*ON_BOTH, cuda_graph, unselected_device]}
 if IS_OLDEST:  # Its FSDP2 needs CUDA.
     WORKLOADS["cpu"].remove(fsdp2)

@@ -186,7 +186,8 @@ def _of_torch(value: Any) -> Optional[Arriving]:
         slot.event.record(stream)
         stream = slot.side
         stream.wait_event(slot.event)
-        with module.stream(stream):
+        # Alone, stream() would end by selecting the earlier device, and create a context there.
+        with module.device(device), module.stream(stream):
             slot.memory.copy_(slot.staged, non_blocking=True)
     slot.event.record(stream)
     return DeviceTensor(slot, pool)
