@@ -7,13 +7,14 @@
 import { hostname } from 'node:os'
 import { isMainThread } from 'node:worker_threads'
 import {
-  ARGUMENT, configDigest, identify, isOwnedTuple, isPool, isSeparateFrom, namedOf, namesAnother,
-  namesAnotherKey, parseOwner, roleOf, SINGLE, TOO_LARGE, type Identity, type Owner,
+  ARGUMENT, configDigest, identify, type Identity, isOwnedTuple, isPool, isSeparateFrom, meetingId, namedOf,
+  namesAnother, namesAnotherKey, type Owner, parseOwner, roleOf, SINGLE, TOO_LARGE,
 } from '../rank/index.ts'
 import { DEFAULT_ROLE } from '../record/index.ts'
 import { closeEndedRun } from './after-end.ts'
 import { attach } from './attach.ts'
 import { ChildRun } from './child-run.ts'
+import { DisabledRun } from './disabled-run.ts'
 import { readFacts, withoutEndedRun, withSupervisorAbove } from './facts.ts'
 import { findParent, forkRequest } from './fork.ts'
 import { parseMesh } from './mesh.ts'
@@ -45,12 +46,11 @@ let open: { run: Run; options: string; warned: boolean } | null = null
  *   cannot be satisfied.
  */
 export function init<Config extends object = Record<string, unknown>>(
-  options: InitOptions<Config> = {},
-): Run<Config> {
-  return openOrStart(options as InitOptions) as Run<Config>
-}
-
-function openOrStart(options: InitOptions): Run {
+  options?: InitOptions<Config>,
+): Run<Config>
+// `ReturnType` and `Parameters` see the last overload.
+export function init(options?: InitOptions): Run
+export function init(options: InitOptions = {}): Run {
   const given = JSON.stringify(safely(() => plain(options))) ?? ''
   if (open !== null) {
     if (given !== open.options && Object.keys(options ?? {}).length > 0 && !open.warned) {
@@ -74,12 +74,11 @@ function start(options: InitOptions): Run {
   closeEndedRun()
   const who = whoAmI(options)
   const { env, facts, identity, say } = who
-  if (process.platform === 'win32') {
-    say('Windows is not supported: nothing is recorded. Use Linux or macOS, or WSL.')
-    return new SilentRun({ ...identity, node: who.node }, close)
-  }
-  if (isDisabled(options, env, say)) {
-    return new SilentRun({ ...identity, node: who.node }, close, givenConfig(options))
+  const isWindows = process.platform === 'win32'
+  if (isWindows) say('Windows is not supported: nothing is recorded. Use Linux or macOS, or WSL.')
+  if (isWindows || isDisabled(options, env, say)) {
+    const { meeting } = meetingId(env, facts, identity)
+    return new DisabledRun(meeting, { ...identity, node: who.node }, close, givenConfig(options))
   }
   const above = parseOwner(env, facts)
   // In the main thread our own mark is of a run that is over.

@@ -1,4 +1,4 @@
-/** A run that records nothing: if disabled, in children of a worker, in its threads, on Windows. */
+/** A run that records nothing: in a thread of a process without a run, and as the base of `DisabledRun`. */
 import { DEFAULT_ROLE } from '../record/index.ts'
 import { NONE } from './artifacts.ts'
 import type { Run } from './types.ts'
@@ -11,10 +11,9 @@ export class SilentRun implements Run {
   readonly role: string
   readonly resumed = false
   readonly lastStep = null
-  readonly id = null
-  readonly dir = null
+  readonly id: string | null = null
   readonly config: Run['config']
-  readonly summary: Run['summary'] = { best: {} }
+  readonly #summary: Run['summary'] = { best: {} }
   readonly log: Run['log'] = () => {}
   readonly params: Run['params'] = () => {}
   readonly text: Run['text'] = () => {}
@@ -37,7 +36,7 @@ export class SilentRun implements Run {
   readonly resume: Run['resume'] = () => {}
   readonly stateDict: Run['stateDict'] = () => ({ rankzero: '' })
   readonly loadStateDict: Run['loadStateDict'] = () => {}
-  readonly waitForId: Run['waitForId'] = () => Promise.resolve(null)
+  readonly waitForId: Run['waitForId'] = () => Promise.resolve(this.id)
   readonly end: Run['end']
 
   constructor(
@@ -56,6 +55,14 @@ export class SilentRun implements Run {
       ended = true
       return Promise.resolve()
     }
+  }
+
+  get dir(): string | null {
+    return null
+  }
+
+  get summary(): Run['summary'] {
+    return this.#summary
   }
 
   [Symbol.asyncDispose](): Promise<void> {

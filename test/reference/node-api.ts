@@ -61,7 +61,8 @@ export function exportsOf(path: string, only?: string): Entry[] {
       return names.flatMap((name) => {
         const found = source ? exportsOf(join(dirname(path), source.value), name) : []
         if (found.length === 0) throw new Error(`cannot find the declaration of ${name} from ${path}`)
-        return found
+        // The first overload of a function is the documented one.
+        return found.slice(0, 1)
       })
     })
 }

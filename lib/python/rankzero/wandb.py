@@ -123,7 +123,7 @@ class Run(Files):
     @property
     def url(self) -> str:
         """`rankzero ui` shows the run."""
-        return "" if self._ours.dir is None else "file://%s" % self._ours.dir
+        return "" if self.disabled or self._ours.dir is None else "file://%s" % self._ours.dir
 
     def get_url(self) -> str:
         return self.url

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from .._base.limits import ASSET_BYTES_MAX
-from ..types import Run
+from ..types import Run, SilentRun
 from .shims import say_once
 
 
@@ -31,7 +31,7 @@ def log_copy(run: Run, source: Any, name: str, kind: str = "asset") -> None:
 
     MLflow's `log_model` and wandb's integrations log from temporary directories, which they delete next.
     """
-    run_dir = run.dir if is_too_large(source) else None
+    run_dir = run.dir if is_too_large(source) and not isinstance(run, SilentRun) else None
     if run_dir is None:
         run.asset(source, name=name, type=kind)
         return

@@ -3,12 +3,12 @@ import json
 import os
 from typing import Optional
 
-from ..types import Run
+from ..types import Run, SilentRun
 
 
 def project_of(run: Optional[Run]) -> Optional[str]:
     """Returns None if there is no run, or if it names no project and has not started yet."""
-    if run is None:
+    if run is None or isinstance(run, SilentRun):
         return None
     named: Optional[str] = dict(getattr(run, "_named", ())).get("project")
     if named is not None:

@@ -29,6 +29,7 @@ from .._rank.launchers import TORCH_ENV
 from .._rank.owner import VARIABLE as OWNER_VARIABLE
 from .._rank.owner import leave_mark, with_mark
 from .._rank.process_group import ask_initialised
+from .._rank.rendezvous import meeting_id
 from .._rank.role import is_pool, is_separate_from, role_of
 from .._rank.supervisor_env import is_supervised, with_supervisor_above
 from ..types import Run, SilentRun
@@ -39,6 +40,7 @@ from .attach import Request, attach
 from .forking import find_parent, fork_request
 from .child import ChildRun
 from .config import Config
+from .disabled_run import DisabledRun
 from .opening import Say, Who, open_child, open_worker
 from .placement_notes import placement_note
 from .resuming import resume_request
@@ -196,7 +198,7 @@ def in_child(rank: int, world_size: int, local_rank: int, node: str) -> Run:
         who = _who({}, Explicit())
         owner = parse_owner(who.env, who.facts)
         if owner is None or owner.pid == who.facts.pid or is_disabled(None, who.env, who.say):
-            return SilentRun(rank, world_size, local_rank, node)
+            return DisabledRun(rank, world_size, local_rank, node)
         return _child_of(who, owner, {}, "")
 
 
@@ -204,7 +206,7 @@ def _pickled(run: Run) -> Any:
     return in_child, (run.rank, run.world_size, run.local_rank, run.node)
 
 
-for _kind in (WorkerRun, ChildRun, SilentRun):
+for _kind in (WorkerRun, ChildRun, SilentRun, DisabledRun):
     copyreg.pickle(_kind, _pickled)
 
 
@@ -256,7 +258,7 @@ def _start(options: Dict[str, Any], config: str) -> Run:
     """`config`: see `trials.config_digest`."""
     if sys.platform == "win32":
         say_line(None, "Windows is not supported: nothing is recorded. Use Linux or macOS, or WSL.")
-        return SilentRun(0, 1, 0, "", _closer(options))
+        return DisabledRun(0, 1, 0, "", _closer(options))
     who = _who(options, Explicit(options["rank"], options["world_size"], options["local_rank"]))
     if is_disabled(options["mode"], who.env, who.say):
         return _disabled(who, options)
@@ -294,7 +296,9 @@ def _caller(who: Who, options: Mapping[str, Any], config: str) -> select_run.Cal
 
 def _disabled(who: Who, options: Mapping[str, Any]) -> Run:
     identity = who.identity
-    run = SilentRun(identity.rank, identity.world_size, identity.local_rank, who.node, _closer(options))
+    job = meeting_id(who.env, who.facts, identity).meeting
+    place = (identity.rank, identity.world_size, identity.local_rank, who.node)
+    run = DisabledRun(*place, _closer(options), job)
     run.role = identity.role
     return run
 
