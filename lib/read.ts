@@ -5,6 +5,7 @@
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { readStatus } from './backend/local.ts'
+import { refuseWindows } from './base/platform.ts'
 import { hasLedger } from './ledger/bucket-head.ts'
 import { dirToRead } from './base/bucket-dir.ts'
 import { refreshRun, sourceOfRun } from './ledger/source.ts'
@@ -204,6 +205,7 @@ export function artifacts(options: ArtifactsOptions = {}): Artifacts {
 }
 
 function dirOf({ dir }: ReadOptions): string {
+  refuseWindows()
   const { env } = process
   return dirToRead(findSetting('dir', { env, layers: readConfig(env).layers, flags: { dir } }).value)
 }

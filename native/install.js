@@ -111,4 +111,5 @@ async function install() {
 
 // The first of our scripts there, after the tools that build us have come.
 if (isOnlyPacked()) tell('building from source, which a git URL needs: some seconds more')
+else if (process.platform === 'win32') tell('on Windows, nothing is recorded or read. Install it in WSL')
 else await install()

@@ -21,7 +21,10 @@ function isBuilt() {
   return [...MADE_OF, 'lib', ...sources].every((path) => writtenAt(path) < writtenAt(MADE))
 }
 
-if (!isBuilt()) {
+if (process.platform === 'win32') {
+  console.error('rankzero: cannot be built on Windows. Install it in WSL')
+  process.exitCode = 1
+} else if (!isBuilt()) {
   const { status } = spawnSync('npm', ['run', 'build'], { cwd: root, stdio: 'inherit' })
   process.exitCode = status ?? 1
 }

@@ -6,12 +6,12 @@
  * it was opened while the owner's start time still matched, so a reused pid tells nothing. Other sources (the
  * end record, the parent) are put before these by whoever asks.
  */
-import { closeSync, readFileSync } from 'node:fs'
+import { closeSync } from 'node:fs'
 import { constants } from 'node:os'
+import { statOf } from '../base/platform.ts'
 import { bootId, pidNamespace, procStart } from '../journal/process.ts'
 import { DEATH_INFO_WAIT_MS } from './limits.ts'
 import { native } from '../base/native.ts'
-import { parseProcStat } from '../base/proc-stat.ts'
 import type { Departure, InstanceId, Origin } from '../record/index.ts'
 import { withErrorFile } from './error-file.ts'
 import type { Feed } from './feed.ts'
@@ -105,13 +105,7 @@ export function fromPidfd(pidfd: number): Departure | null {
 
 /** A dead process that nobody reaped still has its status in the last field of /proc/<pid>/stat. */
 export function fromZombie({ pid, procStart: start }: Pick<Origin, 'pid' | 'procStart'>): Departure | null {
-  let text: string
-  try {
-    text = readFileSync(`/proc/${pid}/stat`, 'latin1')
-  } catch {
-    return null
-  }
-  const stat = parseProcStat(text)
+  const stat = statOf(pid)
   if (stat?.state !== 'Z' || stat.start !== start) return null
   const code = stat.waitStatus
   const signal = code & 0x7f

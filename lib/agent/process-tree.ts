@@ -1,20 +1,9 @@
 /** Looks in /proc for the processes around a rank. Without /proc nothing is found. */
-import { readdirSync, readFileSync } from 'node:fs'
-import { parseProcStat, type ProcStat } from '../base/proc-stat.ts'
+import { procFile, procNames, statOf } from '../base/platform.ts'
 import { LAUNCHER_NAMES, WRAPPERS } from '../rank/index.ts'
 
 /** Children of a Python process that are not workers. */
 const MULTIPROCESSING_HELPER = /multiprocessing\.resource_tracker/
-
-function read(pid: number, file: string): string {
-  try {
-    return readFileSync(`/proc/${pid}/${file}`, 'latin1')
-  } catch {
-    return ''
-  }
-}
-
-const statOf = (pid: number): ProcStat | null => parseProcStat(read(pid, 'stat'))
 
 export const parentOf = (pid: number): number | null => statOf(pid)?.parent ?? null
 
@@ -23,12 +12,12 @@ export interface Launch { launcher: number; child: number }
 
 /** Null unless a known launcher or Python's multiprocessing started the process. */
 export function launchOf(pid: number): Launch | null {
-  const command = read(pid, 'cmdline')
+  const command = procFile(`${pid}/cmdline`)
   for (let child = pid, launcher = parentOf(pid); launcher !== null;) {
     const stat = statOf(launcher)
     if (stat === null) return null
     const isWorker = child === pid
-      && (command.includes('--multiprocessing-fork') || command === read(launcher, 'cmdline'))
+      && (command.includes('--multiprocessing-fork') || command === procFile(`${launcher}/cmdline`))
     if (isWorker || LAUNCHER_NAMES.has(stat.name)) return { launcher, child }
     if (!WRAPPERS.has(stat.name)) return null
     child = launcher
@@ -42,11 +31,11 @@ export function launchOf(pid: number): Launch | null {
  * our daemons and other orphans; those do not count.
  */
 export function hasOtherWorkers(launcher: number, exiting: ReadonlySet<number>): boolean {
-  const pids = readdirSync('/proc').map(Number).filter((pid) => pid > 0 && !exiting.has(pid))
+  const pids = procNames('').map(Number).filter((pid) => pid > 0 && !exiting.has(pid))
   return pids.some((pid) => {
     const stat = statOf(pid)
     if (stat?.parent !== launcher || stat.state === 'Z') return false
-    const command = read(pid, 'cmdline')
+    const command = procFile(`${pid}/cmdline`)
     return !MULTIPROCESSING_HELPER.test(command) && !/\0(?:agent|aggregator)\0--meeting\0/.test(command)
   })
 }

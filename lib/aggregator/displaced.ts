@@ -1,17 +1,9 @@
 /** Repairs a run directory that was deleted or moved while its aggregator had the ledger open. */
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readlinkSync,
-  renameSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-} from 'node:fs'
+import { existsSync, mkdirSync, renameSync, rmSync, statSync, symlinkSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { createRunDirectory } from '../backend/local.ts'
 import { errnoOf } from '../base/errors.ts'
+import { procLink, procNames } from '../base/platform.ts'
 import { copyOpenLedger, openLedger } from '../ledger/index.ts'
 import { ledgerPath } from '../ledger/run-paths.ts'
 import { deletedText } from '../query/status/gaps.ts'
@@ -49,10 +41,9 @@ export class Displacement {
 
   /** The kernel knows the present name of an open file. */
   #movedTo(): string | null {
-    const fds = existsSync('/proc/self/fd') ? readdirSync('/proc/self/fd') : []
-    for (const fd of fds) {
+    for (const fd of procNames('self/fd')) {
       try {
-        const path = readlinkSync(`/proc/self/fd/${fd}`)
+        const path = procLink(`self/fd/${fd}`)
         if (path === ledgerPath(dirname(path)) && statSync(path).ino === this.#inode) return dirname(path)
       } catch {
         // It was closed meanwhile.

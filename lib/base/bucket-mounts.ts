@@ -1,13 +1,14 @@
 /** Buckets that are mounted as file systems upload a file when it is closed, and a ledger stays open. */
-import { existsSync, readFileSync, realpathSync } from 'node:fs'
+import { existsSync, realpathSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { RankzeroError } from './errors.ts'
+import { procFile } from './platform.ts'
 
 /** By type, or by source where the type is only `fuse`. `_base/bucket_dir.py` has the same list. */
 const DRIVERS = /^(?:fuse\.)?(rclone|s3fs|gcsfuse|mountpoint-s3|goofys|geesefs|blobfuse2?)$/
 
 function mounts(): { point: string; driver: string | null }[] {
-  const table = existsSync('/proc/self/mounts') ? readFileSync('/proc/self/mounts', 'utf8') : ''
+  const table = procFile('self/mounts')
   return table.split('\n').map((line) => {
     const [source = '', escaped = '', type = ''] = line.split(' ')
     const point = escaped.replaceAll(/\\(\d{3})/g, (_, code: string) =>

@@ -6,6 +6,7 @@
  */
 import { homedir, userInfo } from 'node:os'
 import { isAbsolute, join } from 'node:path'
+import { SHARED_MEMORY } from './platform.ts'
 
 /** Null: no variable and no entry of the system names one, as in a container with a foreign user id. */
 export function homeDirectory(): string | null {
@@ -35,7 +36,7 @@ export function usualLockDirs(): string[] {
   const home = homeDirectory()
   const own = `rankzero-locks-${process.getuid?.() ?? 0}`
   const shared = home === null ? [] : [join(home, '.rankzero', 'locks')]
-  return [...shared, join('/tmp', own), join('/dev/shm', own)]
+  return [...shared, ...new Set([join('/tmp', own), join(SHARED_MEMORY, own)])]
 }
 
 /** Expands `~/`, which a shell leaves alone in quotes and after `--option=`. */

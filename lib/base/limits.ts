@@ -42,3 +42,5 @@ export const [BUCKET_COMMIT_MS, BUCKET_SILENT_MS] = [10_000, 30_000] as const
 export const UPLOAD_STALL_MS = 10_000
 /** Their progress is printed this often (ms). */
 export const UPLOAD_SHOWN_MS = 5000
+/** `ps` needs some 30 ms for all processes of a laptop. It gets this long (ms). */
+export const PS_MS = 2000

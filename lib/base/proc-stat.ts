@@ -1,4 +1,4 @@
-/** Parses /proc/<pid>/stat, as described in proc_pid_stat(5). Pure: callers read the file. */
+/** Parses /proc/<pid>/stat, as described in proc_pid_stat(5), and the output of `ps`. Pure. */
 
 export interface ProcStat {
   name: string
@@ -36,4 +36,30 @@ export function parseProcStat(text: string): ProcStat | null {
     start: field(22),
     waitStatus: field(52),
   }
+}
+
+export interface ListedProcess extends Pick<ProcStat, 'name' | 'parent' | 'cpuTicks'> {
+  pid: number
+  rssBytes: number
+  /** From `ps`, it is split at every space. */
+  argv: () => string[]
+}
+
+export const PS_FIELDS = ['pid', 'ppid', 'state', 'rss', 'time', 'args']
+
+/** Leaves out zombies. CPU time is `minutes:seconds.hundredths` on macOS, and `[days-]hh:mm:ss` on Linux. */
+export function parsePs(text: string): ListedProcess[] {
+  return text.split('\n').flatMap((line) => {
+    const [pid, parent, state = 'Z', rssKiB, time = '', ...argv] = line.trim().split(/ +/)
+    if (state.startsWith('Z')) return []
+    const [seconds = 0, minutes = 0, hours = 0, days = 0] = time.split(/[-:]/).map(Number).reverse()
+    return {
+      pid: Number(pid),
+      parent: Number(parent),
+      name: argv[0]?.split('/').at(-1) ?? '',
+      cpuTicks: Math.round(100 * (seconds + 60 * (minutes + 60 * (hours + 24 * days)))),
+      rssBytes: 1024 * Number(rssKiB),
+      argv: () => argv,
+    }
+  })
 }

@@ -106,7 +106,7 @@ const contentOf = (answer: Answer | null): string | null =>
  * written to), then a zero byte. Only a file that changed costs a process more.
  */
 const WATCH = 'PATH=/usr/bin:/bin:$PATH; while read -r _; do'
-  + ' if ! [ /proc/self/fd/9 -ef "$1" ] && [ -f "$1" ] && command exec 9<"$1"; then head -c "$2" <&9; fi;'
+  + ' if ! [ /dev/fd/9 -ef "$1" ] && [ -f "$1" ] && command exec 9<"$1"; then head -c "$2" <&9; fi;'
   + ' printf "\\0"; done'
 
 /** Looks at one file again and again by one process, which stays; it goes with us, or by `close`. */

@@ -5,13 +5,11 @@
  * bytes. The PID in it only lets a later process of the same PID namespace clean up without waiting.
  */
 import { createHash, randomBytes } from 'node:crypto'
-import {
-  chmodSync, lstatSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync,
-} from 'node:fs'
+import { chmodSync, lstatSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { wallMs } from './clock.ts'
-import { errnoOf } from './errors.ts'
 import { TEMPORARY_IDLE_MS } from './limits.ts'
+import { bootId, namespaceInode, pidExists } from './platform.ts'
 
 /** `.<namespace>-<pid>-<random>.tmp`, or `.<pid>.tmp` as earlier versions wrote it. */
 const SUFFIX = /^\.(?:([0-9a-f]{12})-(\d+)-[0-9a-f]{12}|\d+)\.tmp$/
@@ -20,12 +18,8 @@ let namespace: string | undefined
 
 /** Identifies this PID namespace on this boot of this machine; random if /proc does not tell. */
 function namespaceId(): string {
-  try {
-    namespace ??= createHash('sha256').update(readFileSync('/proc/sys/kernel/random/boot_id'))
-      .update(String(statSync('/proc/self/ns/pid').ino)).digest('hex').slice(0, 12)
-  } catch {
-    namespace = randomBytes(6).toString('hex')
-  }
+  namespace ??= createHash('sha256').update(`${bootId()}\n`)
+    .update(String(namespaceInode('pid') || randomBytes(6).toString('hex'))).digest('hex').slice(0, 12)
   return namespace
 }
 
@@ -71,19 +65,11 @@ export function removeAbandoned(path: string): void {
     const [, writerNamespace, pid] = SUFFIX.exec(name.slice(prefix.length))!
     const entry = join(directory, name)
     try {
-      const isDead = writerNamespace === namespaceId() && !isRunning(Number(pid))
+      const isDead = writerNamespace === namespaceId() && !pidExists(Number(pid))
       if (isDead || wallMs() - lastWrite(entry) > TEMPORARY_IDLE_MS) rmSync(entry, { recursive: true })
     } catch {
       // Its writer has just renamed it, or it belongs to another user.
     }
-  }
-}
-
-function isRunning(pid: number): boolean {
-  try {
-    return process.kill(pid, 0)
-  } catch (error) {
-    return errnoOf(error) !== 'ESRCH'
   }
 }
 

@@ -10,6 +10,7 @@
 import { closeSync, existsSync, fstatSync, openSync, readSync, renameSync } from 'node:fs'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
+import { SHARED_MEMORY } from '../base/platform.ts'
 import { answersSync } from '../base/subprocess.ts'
 import { RankzeroError, messageOf } from '../base/errors.ts'
 import { whyNotOurs } from '../base/files.ts'
@@ -60,11 +61,11 @@ export function shmDir(env: NodeJS.ProcessEnv): string {
   const given = env['RANKZERO_SHM_DIR']
   // A URL is reported where the settings are read.
   if (given && !given.includes('://')) return given
-  return `/dev/shm/rankzero-${process.getuid?.() ?? userInfo().username}`
+  return `${SHARED_MEMORY}/rankzero-${process.getuid?.() ?? userInfo().username}`
 }
 
 /** By its name alone: asking the file system is what may hang. */
-export const isInMemory = (directory: string): boolean => directory.startsWith('/dev/shm/')
+export const isInMemory = (directory: string): boolean => directory.startsWith(`${SHARED_MEMORY}/`)
 
 /** Where journals and segments go when shared memory does not take them. */
 export function pendingDirs(dir: string): string[] {

@@ -4,65 +4,24 @@
  *
  * Invariants: a bare pid proves nothing, so the start time goes with it; what cannot be told counts as alive.
  */
-import { mkdirSync, readFileSync, statSync, unlinkSync, writeSync } from 'node:fs'
+import { mkdirSync, unlinkSync, writeSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { dirname, join } from 'node:path'
 import { errnoOf } from '../base/errors.ts'
-import { parseProcStat, type ProcStat } from '../base/proc-stat.ts'
+import { bootId, isRunning, namespaceInode, procStart } from '../base/platform.ts'
 import type { Origin } from '../record/index.ts'
 
-/** Field 22 of /proc/<pid>/stat, clock ticks since boot; 0 when unknown. */
-export function procStart(pid: number): number {
-  return statOf(pid)?.start ?? 0
-}
-
-/** False for a zombie, too. `start`: its `procStart`; without /proc that is 0, and the PID must do. */
-export function isRunning(pid: number, start: number): boolean {
-  const stat = statOf(pid)
-  if (start !== 0) return stat?.start === start && /^[^ZX]/.test(stat.state)
-  try {
-    return process.kill(pid, 0)
-  } catch {
-    return false
-  }
-}
+export { bootId, isRunning, procStart }
 
 /** Inode of our pid namespace, 0 when unknown. */
 export const pidNamespace = (): number => namespaceInode('pid')
 export const networkNamespace = (): number => namespaceInode('net')
 
-function namespaceInode(kind: string): number {
-  try {
-    return statSync(`/proc/self/ns/${kind}`).ino
-  } catch {
-    return 0
-  }
-}
-
-function statOf(pid: number): ProcStat | null {
-  try {
-    return parseProcStat(readFileSync(`/proc/${pid}/stat`, 'latin1'))
-  } catch {
-    return null
-  }
-}
-
-/** '' when unknown. */
-export function bootId(): string {
-  try {
-    return readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').trim()
-  } catch {
-    return ''
-  }
-}
-
 /** By pid and start time; a process of another host or pid namespace cannot be seen from here. */
 export function livesAs(origin: Origin): boolean {
   if (origin.bootId !== '' && origin.bootId !== bootId()) return origin.node !== hostname()
   if (origin.pidns !== 0 && origin.pidns !== pidNamespace()) return true
-  const stat = statOf(origin.pid)
-  if (stat === null || stat.state === 'Z') return false
-  return origin.procStart === 0 || stat.start === origin.procStart
+  return isRunning(origin.pid, origin.procStart)
 }
 
 /** `<file>.<pidns>-<pid>-<start>.tmp`: half made by a process that can be recognised. */

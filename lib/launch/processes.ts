@@ -1,26 +1,17 @@
-import { constants, readFileSync, readlinkSync } from 'node:fs'
+import { constants } from 'node:fs'
 import { hostname } from 'node:os'
-import { parseProcStat, type ProcStat } from '../base/proc-stat.ts'
+import { HAS_PROC, isRunning, procFile, procLink, statOf } from '../base/platform.ts'
 import type { ProcessStatus } from '../record/run-status.ts'
-
-/** Null without such a process, or without /proc. */
-function stat(pid: number | 'self'): ProcStat | null {
-  try {
-    return parseProcStat(readFileSync(`/proc/${pid}/stat`, 'latin1'))
-  } catch {
-    return null
-  }
-}
 
 /** A zombie is dead: it will never do anything more. `start` 0 means unknown. */
 export function isAlive(pid: number, start = 0): boolean {
-  const facts = stat(pid)
+  if (!HAS_PROC) return isRunning(pid, start)
+  const facts = statOf(pid)
   if (facts !== null) return !'ZX'.includes(facts.state) && (start === 0 || facts.start === start)
-  const hasProc = stat('self') !== null
   try {
     process.kill(pid, 0)
     // It went between the two looks, or came: not the one that was meant.
-    return !hasProc
+    return false
   } catch (error) {
     // Where /proc is mounted with hidepid, those of other users are not in it.
     return (error as NodeJS.ErrnoException).code === 'EPERM'
@@ -29,7 +20,7 @@ export function isAlive(pid: number, start = 0): boolean {
 
 /** Whether a signal of the terminal reaches COMMAND without us. */
 export function terminalFacts(): { terminal: boolean; foreground: boolean } {
-  const facts = stat('self')
+  const facts = HAS_PROC ? statOf('self') : null
   if (facts === null) {
     const terminal = process.stdin.isTTY === true || process.stderr.isTTY === true
     return { terminal, foreground: terminal }
@@ -43,13 +34,9 @@ export function terminalFacts(): { terminal: boolean; foreground: boolean } {
  * puts a /dev/null that cannot be read in place of a terminal's stdin.
  */
 export function underNohup(): boolean {
-  try {
-    const flags = /^flags:\s*0?(\d+)/m.exec(readFileSync('/proc/self/fdinfo/0', 'latin1'))
-    const access = Number.parseInt(flags?.[1] ?? '0', 8) & (constants.O_WRONLY | constants.O_RDWR)
-    return access === constants.O_WRONLY && readlinkSync('/proc/self/fd/0') === '/dev/null'
-  } catch {
-    return false
-  }
+  const flags = /^flags:\s*0?(\d+)/m.exec(procFile('self/fdinfo/0'))
+  const access = Number.parseInt(flags?.[1] ?? '0', 8) & (constants.O_WRONLY | constants.O_RDWR)
+  return access === constants.O_WRONLY && procLink('self/fd/0') === '/dev/null'
 }
 
 /** Null: on another host, so it cannot be told from here. */

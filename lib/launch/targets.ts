@@ -1,10 +1,9 @@
 import { execFile } from 'node:child_process'
-import { readdirSync, readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { promisify } from 'node:util'
+import { listProcesses } from '../base/platform.ts'
 import { SLURM_ANSWER_MS } from './limits.ts'
 import { messageOf } from '../base/errors.ts'
-import { parseProcStat } from '../base/proc-stat.ts'
 import { stepOf, targetsOf, type ProcessNode, type Target } from './core-targets.ts'
 import { say } from '../base/terminal.ts'
 
@@ -41,37 +40,13 @@ function term(pid: number): void {
   }
 }
 
-/** What lives below a process now; without /proc, the process alone. */
+/** What lives below a process now. */
 function treeOf(root: number): ProcessNode {
-  const children = new Map<number, number[]>()
-  const names = new Map<number, string>()
-  for (const entry of list('/proc')) {
-    const pid = Number(entry)
-    if (!Number.isSafeInteger(pid)) continue
-    const stat = parseProcStat(text(`/proc/${pid}/stat`))
-    if (stat === null || stat.state === 'Z') continue
-    names.set(pid, stat.name)
-    children.set(stat.parent, [...children.get(stat.parent) ?? [], pid])
+  const all = listProcesses()
+  const node = (pid: number): ProcessNode => {
+    const found = all.find((one) => one.pid === pid)
+    const children = all.filter(({ parent }) => parent === pid).map((child) => node(child.pid))
+    return { pid, name: found?.name ?? '', args: found?.argv().slice(1) ?? [], children }
   }
-  const node = (pid: number): ProcessNode => ({
-    pid, name: names.get(pid) ?? '', args: text(`/proc/${pid}/cmdline`).split('\0').slice(1, -1),
-    children: (children.get(pid) ?? []).map(node),
-  })
   return node(root)
-}
-
-function list(directory: string): string[] {
-  try {
-    return readdirSync(directory)
-  } catch {
-    return []
-  }
-}
-
-function text(path: string): string {
-  try {
-    return readFileSync(path, 'latin1')
-  } catch {
-    return ''
-  }
 }

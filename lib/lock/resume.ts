@@ -1,6 +1,7 @@
 /** Files by which a job finds a run that another job started, and sends requests to its aggregator. */
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { argvOf } from '../base/platform.ts'
 import { sha256 } from '../rank/sha256.ts'
 import { signatureOf } from './core-requeue.ts'
 import { readJson, writeJson } from './meeting.ts'
@@ -78,10 +79,4 @@ export function recordSlurmRun(parent: string, env: Env, { run, meeting, job, si
 }
 
 /** Empty if the process is gone, or without /proc. */
-export function signatureOfProcess(pid: number): string[] {
-  try {
-    return signatureOf(readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0').slice(0, -1))
-  } catch {
-    return []
-  }
-}
+export const signatureOfProcess = (pid: number): string[] => signatureOf(argvOf(pid))

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { parseProcStat } from '../base/proc-stat.ts'
+import { procFile, statOf } from '../base/platform.ts'
 import { readAsideSync } from '../base/subprocess.ts'
 import { bootId, networkNamespace, pidNamespace, procStart } from '../journal/index.ts'
 import type { Env, Facts, ProcessFact } from '../rank/index.ts'
@@ -28,8 +28,8 @@ export function readFacts(): Facts {
 function ancestors(): ProcessFact[] {
   const found: ProcessFact[] = []
   for (let pid = process.ppid; pid > 0 && found.length < ANCESTORS_MAX;) {
-    const stat = parseProcStat(contentOf(`/proc/${pid}/stat`))
-    found.push({ pid, start: stat?.start ?? 0, name: stat?.name ?? '' })
+    const stat = statOf(pid)
+    found.push({ pid, start: stat?.start ?? procStart(pid), name: stat?.name ?? '' })
     pid = stat?.parent ?? 0
   }
   return found
@@ -55,7 +55,7 @@ const OF_ONE_PROCESS = /^RANKZERO_(RANK|WORLD_SIZE|(LOCAL|NODE)_\w+|PARENT_PID|O
 export function withSupervisorAbove(env: NodeJS.ProcessEnv, facts: Facts): NodeJS.ProcessEnv {
   if (env.RANKZERO_SUPERVISOR || env.RANKZERO_MEETING || env.RANKZERO_RUN) return env
   for (const { pid } of facts.ancestors) {
-    const entries = contentOf(`/proc/${pid}/environ`).split('\0')
+    const entries = procFile(`${pid}/environ`).split('\0')
     const theirs = Object.fromEntries(entries.filter((one) => one.startsWith('RANKZERO_')).map((entry) => {
       const at = entry.indexOf('=')
       return [entry.slice(0, at), entry.slice(at + 1)]

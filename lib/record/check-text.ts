@@ -15,6 +15,8 @@ const LOST = new Map([
   ['gpu', 'stragglers and hangs on a GPU may be missed'],
   ['graphs', 'steps are not timed from its first replay on, so stragglers are not found'],
   ['abort', 'a hang is reported only after 5 minutes, and --on-hang abort does not end it'],
+  ['process_details', "the ranks' command lines and the node's network and disk traffic are not recorded"],
+  ['gpu_metrics', 'its utilization, memory and throttling are not recorded'],
   ['values', 'drift and duplicate data are not found, and NaNs only in logged values'],
   ['gradients', 'the origin of a NaN is known only from logged values'],
   ['workers', 'a hang names the DataLoader, but not the line of its worker'],

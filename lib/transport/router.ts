@@ -1,7 +1,7 @@
-import { readFileSync, readdirSync } from 'node:fs'
 import { Router as Socket } from 'zeromq'
 import { monotonicMs } from '../base/clock.ts'
 import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
+import { procFile, procNames } from '../base/platform.ts'
 import { LISTEN_BACKLOG } from '../wire/limits.ts'
 import { FDS_FREE_MIN, HANDSHAKE_MS, MESSAGE_FRAMES_MAX, ROUTER_QUEUE_MAX, SOCKET_HWM } from './limits.ts'
 import { Door } from './core-door.ts'
@@ -145,29 +145,12 @@ function serve(socket: Socket, options: RouterOptions, close: () => void): Route
  * before.
  */
 function requireFreeDescriptors(): void {
-  const limit = Number(/^Max open files\s+(\d+)/m.exec(readProc('/proc/self/limits'))?.[1] ?? Infinity)
-  const open = countProc('/proc/self/fd')
+  const limit = Number(/^Max open files\s+(\d+)/m.exec(procFile('self/limits'))?.[1] ?? Infinity)
+  const open = procNames('self/fd').length
   if (limit - open >= FDS_FREE_MIN) return
   throw new RankzeroError(
     'PROTOCOL', `only ${limit - open} file descriptors are free (limit ${limit}, ${open} open); ` +
     `${FDS_FREE_MIN} are needed to accept agents`,
     'raise the limit, e.g. `ulimit -n 4096`, and start again',
   )
-}
-
-// Where there is no /proc (macOS) the limit is unknown and nothing is refused.
-function readProc(path: string): string {
-  try {
-    return readFileSync(path, 'latin1')
-  } catch {
-    return ''
-  }
-}
-
-function countProc(path: string): number {
-  try {
-    return readdirSync(path).length
-  } catch {
-    return 0
-  }
 }

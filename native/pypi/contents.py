@@ -20,10 +20,12 @@ PLUGINS = "lib/python/rankzero_plugins.dist-info"
 SITECUSTOMIZE = "lib/python/take/sitecustomize.py"
 STARTUP = "_rankzero_startup"
 STARTUP_LINE = (
-    "import os, sys; os.environ.get('RANKZERO_STARTUP', '') not in ('', *sys.path[:1]) and __import__(%r)\n"
+    "import os, sys, time; vars(sys).setdefault('_rankzero_started', time.time()); "
+    "os.environ.get('RANKZERO_STARTUP', '') not in ('', *sys.path[:1]) and __import__(%r)\n"
     % STARTUP
 )
-"""For a .pth file. It does nothing outside `rankzero run`, or while its sitecustomize comes first."""
+"""For a .pth file. It notes when Python started, for provenance. It does nothing else outside
+`rankzero run`, or while its sitecustomize comes first."""
 
 
 class Build:

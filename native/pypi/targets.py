@@ -36,6 +36,8 @@ class NotSupported(Exception):
 
 def this_machine() -> Target:
     """The one that pip installs on, with the platform that this Python calls its own."""
+    if sys.platform == "win32":
+        raise NotSupported("rankzero does not run on Windows; install it in WSL")
     system, machine = os.uname().sysname, os.uname().machine.replace("arm64", "aarch64")
     part = "macos" if system == "Darwin" else "linux-gnu" if _has_glibc() else "linux-musl"
     for target in TARGETS:

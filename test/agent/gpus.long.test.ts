@@ -4,8 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { GPU_QUERY_MS, GPU_RECHECK_MS } from '../../lib/agent/limits.ts'
-import type { GpuReading } from '../../lib/agent/system/core-gpus.ts'
+import { gpusOf, type GpuReading } from '../../lib/agent/system/core-gpus.ts'
 import { Gpus } from '../../lib/agent/system/gpus.ts'
+import { Sampler } from '../../lib/agent/system/sampler.ts'
 
 const LOST = 'Unable to determine the device handle for GPU0000:3B:00.0: Unknown Error'
 
@@ -141,4 +142,22 @@ test('adds the clock, the throttle reasons and the ECC errors that the GPU repor
 test('a driver that lacks a field still gives the basic ones', async () => {
   setMode('old')
   expect([await sample(), reports]).toEqual([['0', '1', '2'], []])
+})
+
+test("ranks that each have a GPU 0 get their own GPU's health, or learn that it is hidden", async () => {
+  const told: string[] = []
+  const users = ['GPU-2abc', 'GPU-7abc'].map((uuid) => ({
+    uuid,
+    visible: '0',
+    device: 0,
+    tell: ({ index }: { index: number }) => void told.push(`${uuid} is ${index}`),
+    tellHidden: () => void told.push(`${uuid} is hidden`),
+  }))
+  new Sampler({ PATH: dir }, 0, () => {}, null).sampleGpus([], users, 0, () => {})
+  await expect.poll(() => told).toEqual(['GPU-2abc is 2', 'GPU-7abc is hidden'])
+})
+
+test('what a GPU does not report under MIG is no metric', () => {
+  const [gpu] = gpusOf('0, [N/A], [Insufficient Permissions], [Insufficient Permissions], 71.5, 55')
+  expect(gpu).toMatchObject({ names: ['sys/gpu/0/power', 'sys/gpu/0/temperature'], values: [71.5, 55] })
 })

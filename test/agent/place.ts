@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { AgentOptions } from '../../lib/agent/index.ts'
+import { bootId, SHARED_MEMORY } from '../../lib/base/platform.ts'
 import { createJournal, newInstanceId, procStart, type JournalWriter } from '../../lib/journal/index.ts'
 import { Kind, type Origin } from '../../lib/record/index.ts'
 import type { Runtime } from '../../lib/record/provenance.ts'
@@ -17,7 +18,7 @@ export interface Place {
 
 export function makePlace(over: Partial<AgentOptions> = {}): Place {
   const root = mkdtempSync(join(tmpdir(), 'rz-agent-'))
-  const shm = mkdtempSync('/dev/shm/rz-agent-test-')
+  const shm = mkdtempSync(`${SHARED_MEMORY}/rz-agent-test-`)
   const dir = join(root, 'runs')
   mkdirSync(dir)
   const options: AgentOptions = {
@@ -37,7 +38,7 @@ export function makePlace(over: Partial<AgentOptions> = {}): Place {
   }
 }
 
-const BOOT = readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').trim()
+const BOOT = bootId()
 
 export function originOf({ options }: Place, over: Partial<Origin> = {}): Origin {
   return {

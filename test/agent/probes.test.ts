@@ -7,6 +7,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Notes } from '../../lib/agent/notes.ts'
 import { HEARTBEAT_CHARS_MAX } from '../../lib/agent/probes/limits.ts'
 import { Probes, removeEndedProbes } from '../../lib/agent/probes/probes.ts'
+import { HAS_PROC } from '../../lib/base/platform.ts'
 import { bootId, newInstanceId, pidNamespace, procStart } from '../../lib/journal/index.ts'
 import type { Observation } from '../../lib/record/diagnosis.ts'
 import { decodeFrame, encodeFrame } from '../../lib/wire/index.ts'
@@ -14,7 +15,7 @@ import type { FullObservation } from '../../lib/wire/observations.ts'
 import { makePlace, originOf, type Place } from './place.ts'
 
 /** No process has this start time. */
-const DEAD = { procStart: 1 }
+const DEAD = { procStart: 2 }
 
 let place: Place
 let probes: Probes
@@ -88,9 +89,9 @@ test('reports counters, /proc facts and each whole record once, across files', (
   probe.count(7)
   probe.append('{"type":"a"}\nnot json\n{"no":"type"}\n{"type":"é')
   const [first] = heartbeat()
-  expect(first).toMatchObject({ alive: true, os: { state: 'R' } })
+  expect(first).toMatchObject({ alive: true, os: HAS_PROC ? { state: 'R' } : {} })
   expect(first!.counters).toEqual({ steps: 7 })
-  expect(first!.os.rssBytes).toBeGreaterThan(1e6)
+  expect((first!.os.rssBytes ?? 0) > 1e6).toBe(HAS_PROC)
   expect(recordsOf(first!)).toEqual([{ type: 'a' }])
   probe.append('"}\n')
   probe.emit({ type: 'c' }, 1)
@@ -216,7 +217,7 @@ test('in another PID namespace, the lock tells whether a process lives, and whic
   await once(child.stdout, 'data')
   child.kill('SIGSTOP')
   try {
-    await expect.poll(() => heartbeat()[0]).toMatchObject({ alive: true, os: { state: 'T' } })
+    await expect.poll(() => heartbeat()[0]).toMatchObject({ alive: true, os: HAS_PROC ? { state: 'T' } : {} })
   } finally {
     child.kill('SIGKILL')
   }

@@ -46,7 +46,7 @@ describe('the texts of /proc', () => {
         names: ['utilization', 'memory', 'memory/total', 'power', 'temperature'].map((n) => `sys/gpu/0/${n}`),
         values: [37, 2 ** 30, 24 * 2 ** 30, 71.5, 55],
       },
-      expect.objectContaining({ values: [0, 2 ** 20, 2 ** 21, NaN, 40] }),
+      expect.objectContaining({ values: [0, 2 ** 20, 2 ** 21, 40] }),
     ])
   })
 })

@@ -38,9 +38,9 @@ it('has no more runs than TensorBoard reads, and says so', async () => {
   expect(to.isCut).toBe(true)
   // Ranks that log the same are one entry of the ledger.
   expect(cursor!['ranks']).toEqual([[0, TENSORBOARD_RANKS_MAX - 1, expect.any(Number)]])
-  const open = readdirSync('/proc/self/fd').length
+  const open = readdirSync('/dev/fd').length
   await to.end()
-  expect(readdirSync('/proc/self/fd').length).toBe(open - 1)
+  expect(readdirSync('/dev/fd').length).toBe(open - 1)
 })
 
 it('writes a batch again at its place, whatever part of it was there', async () => {

@@ -105,7 +105,7 @@ describe('status says what the aggregator cannot say of itself', () => {
   })
   test("its pid is someone else's by now: interrupted", () => {
     const { pid } = process
-    const processes = [{ role: 'aggregator', host, pid, procStart: procStart(pid) - 1 }]
+    const processes = [{ role: 'aggregator', host, pid, procStart: procStart(pid) + 1 }]
     write({ processes, members: [member(1, dead)] })
     expect(lookAt(found).state).toBe('interrupted')
   })

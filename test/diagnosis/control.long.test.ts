@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
 import { ProbeControl } from '../../lib/agent/probes/control.ts'
-import { statOf } from '../../lib/agent/probes/process-facts.ts'
+import { statOf } from '../../lib/base/platform.ts'
 import { stackSampleOf, STOPPED, type StackSample } from '../../lib/record/stacks.ts'
 import { scratch } from '../journal/helpers.ts'
 import { CLIENT, PYTHON } from '../python/kit.ts'
@@ -30,7 +30,7 @@ async function start(code: string): Promise<{ directory: string; pid: number; pr
   child = spawn(PYTHON, ['-c', PRELUDE + code, parent], { env, stdio: ['pipe', 'pipe', 'inherit'] })
   await once(child.stdout!, 'data')
   const pid = child.pid!
-  return { directory: join(parent, 'p.probe'), pid, procStart: statOf(`/proc/${pid}`)!.start }
+  return { directory: join(parent, 'p.probe'), pid, procStart: statOf(`${pid}`)!.start }
 }
 
 /** @param clock By default it stands still, so that no timeout passes on a slow machine. */
@@ -86,7 +86,10 @@ ${work}
 threading.Thread(target=work, daemon=True).start()
 print(flush=True); time.sleep(600)`)
   const sample = await stackOf(new ProbeControl(target))
-  expect([sample.isInLongCall, 'others' in sample]).toEqual([isSaving, false])
+  expect([sample.isInLongCall === true || 'longCall' in sample, 'others' in sample]).toEqual([
+    isSaving,
+    false,
+  ])
 })
 
 it('sends one signal to a process that holds the GIL, however often it is asked', async () => {
@@ -113,7 +116,7 @@ it('sends no signal to a process without the handler, nor to another one with it
 it('reports a stopped process, and aborts it', async () => {
   const target = await start('print(flush=True); time.sleep(600)')
   child.kill('SIGSTOP')
-  await until('the stop', 60_000, () => statOf(`/proc/${target.pid}`)?.state === 'T')
+  await until('the stop', 60_000, () => statOf(`${target.pid}`)?.state === 'T')
   const control = new ProbeControl(target)
   expect(await stackOf(control)).toMatchObject({ error: STOPPED })
   control.request('abort')

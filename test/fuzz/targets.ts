@@ -6,6 +6,7 @@ import { encodeEntry, entryAt, scanEntries } from '../../lib/agent/spool/core-sp
 import { Notes } from '../../lib/agent/notes.ts'
 import { Spool } from '../../lib/agent/spool/spool.ts'
 import { batchFrom } from '../../lib/agent/unit.ts'
+import { SHARED_MEMORY } from '../../lib/base/platform.ts'
 import { openReader } from '../../lib/journal/index.ts'
 import { commitOf, decodeHeader, encodeHeader, HEADER, PAGE_BYTES, seedOf } from '../../lib/journal/format.ts'
 import { crc32 } from '../../lib/base/crc32.ts'
@@ -106,7 +107,7 @@ const spool: Target = {
     return Buffer.concat(parts.map(({ type, body }) => encodeEntry(INSTANCE, type, body)))
   },
   run(input) {
-    spoolDir ||= scratch('/dev/shm')
+    spoolDir ||= scratch(SHARED_MEMORY)
     const meeting = 'ab'.repeat(16)
     const folder = join(spoolDir, meeting)
     mkdirSync(folder, { recursive: true })
@@ -145,7 +146,7 @@ const journal: Target = {
     return bytes
   },
   run(input) {
-    journalDir ||= scratch('/dev/shm')
+    journalDir ||= scratch(SHARED_MEMORY)
     for (const name of readdirSync(journalDir)) rmSync(join(journalDir, name))
     const bytes = Buffer.from(input)
     const length = bytes.length < 4 ? 0 : Math.min(bytes.readUInt32LE(0), bytes.length - 4)
@@ -181,7 +182,7 @@ const journal: Target = {
 
 /** The recorded journal with its segments looked for here, and its header changed. */
 function rehomed(input: Uint8Array, change: (header: unknown) => unknown): Uint8Array[] {
-  journalDir ||= scratch('/dev/shm')
+  journalDir ||= scratch(SHARED_MEMORY)
   const file = Buffer.from(input).subarray(4)
   try {
     const header = { ...decodeHeader(file, 'recorded'), directories: [journalDir] }

@@ -1,6 +1,7 @@
 import { mkdtempSync } from 'node:fs'
 import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { SHARED_MEMORY } from '../../lib/base/platform.ts'
 import {
   createJournal, newInstanceId, procStart, type Hole, type JournalReader,
 } from '../../lib/journal/index.ts'
@@ -14,7 +15,7 @@ export const TWIN_CHOSEN = process.env['RANKZERO_NATIVE'] === '0'
 
 /** A scratch directory, in shared memory (where rings may be) or on disk; removed after the test. */
 export function scratch(where: 'shm' | 'disk' = 'shm'): string {
-  const path = mkdtempSync(join(where === 'shm' ? '/dev/shm' : tmpdir(), 'rz-test-'))
+  const path = mkdtempSync(join(where === 'shm' ? SHARED_MEMORY : tmpdir(), 'rz-test-'))
   scratchDirectories.push(path)
   return path
 }

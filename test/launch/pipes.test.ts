@@ -4,10 +4,14 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { expect, it, vi } from 'vitest'
+import { HAS_PROC } from '../../lib/base/platform.ts'
 
 const PIPES = resolve(import.meta.dirname, '../../dist/launch/pipes.js')
 
-it.each([['while a writer lives, and then goes', 1], ['and goes at once when there is none', 0]])(
+// Only Linux opens a pipe anew through /dev/fd.
+it.runIf(HAS_PROC).each([
+  ['while a writer lives, and then goes', 1], ['and goes at once when there is none', 0],
+])(
   'the keeper of the pipes of a killed process reads on %s', async (_, writes) => {
     const dir = mkdtempSync(join(tmpdir(), 'rz-pipes-'))
     try {

@@ -1,13 +1,14 @@
 import { readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
+import { SHARED_MEMORY } from '../../lib/base/platform.ts'
 import { scratchJournal } from '../../lib/journal/index.ts'
 import { warmUp } from '../../lib/logger/warm-up.ts'
 
 test('leaves nothing in shared memory, and a second one does nothing', () => {
-  const before = readdirSync('/dev/shm')
+  const before = readdirSync(SHARED_MEMORY)
   warmUp()
   warmUp()
-  const added = readdirSync('/dev/shm').filter((name) => !before.includes(name))
+  const added = readdirSync(SHARED_MEMORY).filter((name) => !before.includes(name))
   expect(added.filter((name) => name.startsWith('rankzero-'))).toEqual([])
 })
 

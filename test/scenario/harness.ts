@@ -10,6 +10,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { readStatus } from '../../lib/backend/local.ts'
 import { sleepSync } from '../../lib/base/clock.ts'
+import { HAS_PROC, procNames, psProcesses, SHARED_MEMORY } from '../../lib/base/platform.ts'
 import type { RunStatus } from '../../lib/record/run-status.ts'
 import type { Audit, Point, Row } from '../../lib/state/types.ts'
 import { newSeed } from '../setup/seed.ts'
@@ -93,7 +94,7 @@ export function begin(argv: string[], options: SpawnOptions): Started {
 export class Place {
   readonly root = mkdtempSync(join(tmpdir(), 'rz-'))
   readonly dir = join(this.root, 'runs')
-  readonly shm = `/dev/shm/rz-test-${this.root.slice(-6)}`
+  readonly shm = `${SHARED_MEMORY}/rz-test-${this.root.slice(-6)}`
   readonly locks = join(this.root, 'locks')
   readonly cli = CLI
   readonly command: readonly string[] = [process.execPath, CLI]
@@ -231,8 +232,11 @@ export class Place {
 }
 
 function tagged(tag: string): { pid: number; cmd: string[] }[] {
-  const found: { pid: number; cmd: string[] }[] = []
-  for (const name of readdirSync('/proc')) {
+  // `ps` shows no environments, but the daemons have the directory among their arguments.
+  const found = (HAS_PROC ? [] : psProcesses())
+    .map(({ pid, argv }) => ({ pid, cmd: argv() }))
+    .filter(({ cmd }) => cmd.join(' ').includes(tag))
+  for (const name of procNames('')) {
     if (!/^\d+$/.test(name) || Number(name) === process.pid) continue
     try {
       if (!readFileSync(`/proc/${name}/environ`, 'utf8').includes(`RZ_TEST_TAG=${tag}`)) continue

@@ -79,10 +79,10 @@ it('lists a run on the dashboard, only with the token', async () => {
 it('keeps every logged point when the aggregator and then a rank are killed', async () => {
   const job = place.start(NODE_JOB, { ...place.endless, T_RATE: '200' })
   await until('stored points', WAIT_MS, () => (place.picture()?.metrics.length ?? 0) > 0)
-  kill(await place.one('aggregator'))
+  kill(place.picture()!.processes.find(({ role }) => role === 'aggregator')!.pid)
   const before = [0, 1].map((rank) => place.steps(rank))
   await until('more steps', WAIT_MS, () => before.every((steps, rank) => place.steps(rank) > steps + 10))
-  kill(await place.one('trainer'))
+  kill(place.picture()!.members[0]!.pid)
   await job.ended
   const points = place.points()
   for (const rank of [0, 1]) {

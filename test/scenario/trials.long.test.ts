@@ -227,6 +227,23 @@ else: print(wandb.sweep({"method": "grid", "parameters": parameters}))`,
   expect((await agent()).trim()).not.toBe(id)
 })
 
+it('compare shows timings and summary values, and checks them only if --metric selects them', async () => {
+  const text = `
+import rankzero
+for seconds, name in enumerate("ab"):
+    with rankzero.init(name=name) as run:
+        run.log({"eval/loss": 1, "eval/runtime": seconds, "eval/wiki_samples_per_second": seconds})
+        run.summary["minutes"] = seconds
+        run.artifact("model", "absent.pt")`
+  await train(true, [PYTHON, script(place, text)])
+  const check = (...flags: string[]) => place.run(['compare', 'a', 'b', '--check', ...flags])
+  const shown = /eval\/runtime .* \(not checked\)[^]*minutes +0 +1/
+  expect(await check()).toMatchObject({ code: 0, stdout: expect.stringMatching(shown) })
+  for (const glob of ['eval/*', 'minutes']) expect((await check('--metric', glob)).code).toBe(1)
+  expect((await check('--metric', 'minutes', '--tolerance', '1')).code).toBe(0)
+  expect((await place.run(['status'])).stdout).toMatch(/^artifacts .*absent.pt does not exist/m)
+})
+
 it('rankzero compare says what differs, and from which step', async () => {
   const path = script(
     place,

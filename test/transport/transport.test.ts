@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline'
 import { createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
+import { HAS_PROC } from '../../lib/base/platform.ts'
 import { MESSAGE_FRAMES_MAX } from '../../lib/transport/limits.ts'
 import { bindRouter, connectDealer, keysOf, type Dealer, type Router } from '../../lib/transport/index.ts'
 import { Writer } from '../../lib/transport/writer.ts'
@@ -192,7 +193,8 @@ describe('dealer and router', () => {
     })
   })
 
-  test('too few free file descriptors refuse the bind', async () => {
+  // Without /proc, the limit is unknown.
+  test.runIf(HAS_PROC)('too few free file descriptors refuse the bind', async () => {
     const script = `
       import { bindRouter, keysOf } from ${BUILT}
       const keys = keysOf(Buffer.alloc(32, 1))

@@ -3,6 +3,7 @@ import { mkdtempSync, readdirSync, readlinkSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
+import { HAS_PROC } from '../../lib/base/platform.ts'
 import { readRun } from '../../lib/reader/run-summary.ts'
 import { Viewer } from '../../lib/reader/status-watcher.ts'
 import { unknown } from '../../lib/reader/live-status.ts'
@@ -45,7 +46,7 @@ function openFiles(): string[] {
   return targets.filter((path) => path.startsWith(run.dir))
 }
 
-it.runIf(process.platform === 'linux').each([
+it.runIf(HAS_PROC).each([
   ['is released', async () => data.release(id)],
   ['is deleted by a command', () => (rmSync(run.dir, { recursive: true }), data.runs(0))],
 ])('all tabs share one open ledger, which is closed when the run %s', async (_, end) => {

@@ -1,9 +1,10 @@
 /** Gets the stack of a probed process, or ends it. The other side is `_diagnosis/hang.py`. Never throws. */
 import { closeSync, constants, openSync, readdirSync, readFileSync, rmSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
-import { parseProcStat, type ProcStat } from '../../base/proc-stat.ts'
+import { procFile, procNames, statOf } from '../../base/platform.ts'
+import type { ProcStat } from '../../base/proc-stat.ts'
 import type { ProbeRecord, ProbeRequest, StackFrame } from '../../record/diagnosis.ts'
-import { isInLongCall, STOPPED, type HelperWork, type StackSample } from '../../record/stacks.ts'
+import { type HelperWork, isInLoader, isInLongCall, type StackSample, STOPPED } from '../../record/stacks.ts'
 
 /** The probe's thread needs 0.1 s. After this time (ms) without an answer, another thread holds the GIL. */
 const ANSWER_MS = 2000
@@ -79,7 +80,9 @@ export class ProbeControl {
       rmSync(path)
       this.#thread = thread
       this.#signaled = null
-      return others.some(isInLongCall) ? { ...sample, isInLongCall: true } : sample
+      const calls = others.filter(isInLongCall)
+      const longCall = calls.find((frames) => !isInLoader(frames)) ?? calls[0]
+      return { ...sample, ...(longCall && { longCall }) }
     } catch {
       return null
     }
@@ -114,7 +117,7 @@ export class ProbeControl {
   #signal(): boolean {
     const { directory, pid } = this.#target
     const signal = Number(read(join(directory, 'signal')))
-    const caught = /^SigCgt:\s*([\da-f]+)$/m.exec(read(`/proc/${pid}/status`))?.[1]
+    const caught = /^SigCgt:\s*([\da-f]+)$/m.exec(procFile(`${pid}/status`))?.[1]
     if (!Number.isInteger(signal) || signal < 1 || caught === undefined) return false
     return ((BigInt(`0x${caught}`) >> BigInt(signal - 1)) & 1n) === 1n && this.#kill(signal)
   }
@@ -126,7 +129,7 @@ export class ProbeControl {
   /** Null unless the PID still belongs to the probed process. */
   #stat(): ProcStat | null {
     const { pid, procStart } = this.#target
-    const stat = pid === null ? null : parseProcStat(read(`/proc/${pid}/stat`))
+    const stat = pid === null ? null : statOf(pid)
     return stat?.start === procStart ? stat : null
   }
 
@@ -177,20 +180,18 @@ function parseDump(text: string): StackFrame[] {
 }
 
 function workOf(procDir: string): HelperWork {
-  const io = /^rchar: (\d+)\nwchar: (\d+)/.exec(read(`${procDir}/io`))
+  const io = /^rchar: (\d+)\nwchar: (\d+)/.exec(procFile(`${procDir}/io`))
   return {
-    cpuMs: (parseProcStat(read(`${procDir}/stat`))?.cpuTicks ?? 0) * TICK_MS,
+    cpuMs: (statOf(procDir)?.cpuTicks ?? 0) * TICK_MS,
     ioBytes: io === null ? 0 : Number(io[1]) + Number(io[2]),
   }
 }
 
 const hasThreadInIo = (pid: number | null): boolean =>
-  namesIn(`/proc/${pid}/task`).some(
-    (task) => parseProcStat(read(`/proc/${pid}/task/${task}/stat`))?.state === 'D',
-  )
+  procNames(`${pid}/task`).some((task) => statOf(`${pid}/task/${task}`)?.state === 'D')
 
 function childrenOf(pid: number): number[] {
-  const lists = namesIn(`/proc/${pid}/task`).map((task) => read(`/proc/${pid}/task/${task}/children`))
+  const lists = procNames(`${pid}/task`).map((task) => procFile(`${pid}/task/${task}/children`))
   return lists.join(' ').split(' ').filter(Boolean).map(Number)
 }
 
@@ -202,15 +203,15 @@ function childrenOf(pid: number): number[] {
 function helperWork(pid: number, probeThread: number | undefined): HelperWork {
   const total = { cpuMs: 0, ioBytes: 0 }
   for (const thread of probeThread === undefined ? [pid] : [pid, probeThread]) {
-    const { cpuMs, ioBytes } = workOf(`/proc/${pid}/task/${thread}`)
+    const { cpuMs, ioBytes } = workOf(`${pid}/task/${thread}`)
     total.cpuMs -= cpuMs
     total.ioBytes -= ioBytes
   }
   const tree = [pid]
   for (const member of tree) {
     // Without a supervisor, a rank is the parent of our own daemons.
-    if (/\0(?:agent|aggregator)\0--meeting\0/.test(read(`/proc/${member}/cmdline`))) continue
-    const { cpuMs, ioBytes } = workOf(`/proc/${member}`)
+    if (/\0(?:agent|aggregator)\0--meeting\0/.test(procFile(`${member}/cmdline`))) continue
+    const { cpuMs, ioBytes } = workOf(`${member}`)
     total.cpuMs += cpuMs
     total.ioBytes += ioBytes
     if (tree.length < DESCENDANTS_MAX) for (const child of childrenOf(member)) tree.push(child)

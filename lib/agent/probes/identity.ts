@@ -3,12 +3,12 @@ import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { readOwn, whyNotOurs } from '../../base/files.ts'
 import { native } from '../../base/native.ts'
+import { isRunning } from '../../base/platform.ts'
 import { bootId, pidNamespace } from '../../journal/index.ts'
 import type { ProbeIdentity } from '../../record/diagnosis.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import { probeFileSchema, probeIdentitySchema } from '../../wire/bodies.ts'
 import { COUNTERS_MAX, IDENTITY_BYTES_MAX } from './limits.ts'
-import { statOf } from './process-facts.ts'
 
 /** The contents of identity.json. */
 export interface ProbeHeader {
@@ -75,8 +75,7 @@ export interface Presence {
 
 export function presenceOf(directory: string, { identity, procStart, isPidOurs }: ProbeHeader): Presence {
   if (isPidOurs) {
-    const stat = statOf(`/proc/${identity.pid}`)
-    const alive = stat !== null && stat.state !== 'Z' && (procStart === 0 || stat.start === procStart)
+    const alive = isRunning(identity.pid, procStart)
     return { alive, pid: alive ? identity.pid : null }
   }
   // The kernel translates the PID of a lock's holder into our namespace.

@@ -30,8 +30,18 @@ export interface GpuUser {
   /** Its CUDA_VISIBLE_DEVICES, and the number of its GPU among those. */
   visible: string | undefined
   device: number
+  /** As nvidia-smi prints it. Absent before PyTorch 2.5, and for a MIG instance. */
+  uuid?: string
   tell(health: GpuHealth): void
+  /** The agent cannot see its GPU. */
+  tellHidden(): void
 }
+
+const HIDDEN_GPU = JSON.stringify({
+  type: 'disabled',
+  check: 'gpu_metrics',
+  reason: "the node's agent cannot see this rank's GPU; with Slurm, use --gpus-per-node or --gpu-bind=none",
+})
 
 export class Probe {
   readonly directory: string
@@ -139,9 +149,15 @@ export class Probe {
     const record = parseRecord(json)
     if (record === null || Number(record['at']) < this.#since) return
     if (record.type === 'device') {
+      let isHidden = false
       this.gpuUser = {
         visible: typeof record['visible'] === 'string' ? record['visible'] : undefined,
         device: Number(record['index']),
+        ...(typeof record['uuid'] === 'string' && { uuid: record['uuid'] }),
+        tellHidden: () => {
+          if (!isHidden && !this.isOver) this.records.add('disabled', HIDDEN_GPU)
+          isHidden = true
+        },
         tell: (health) => {
           if (!this.isOver) this.records.add('gpu', JSON.stringify({ type: 'gpu', ...health }))
         },

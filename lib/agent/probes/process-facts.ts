@@ -1,30 +1,18 @@
 /** What /proc says about a probed process. It needs no ptrace rights and no cooperation of the process. */
-import { readFileSync } from 'node:fs'
-import { parseProcStat, type ProcStat } from '../../base/proc-stat.ts'
+import { procFile, statOf } from '../../base/platform.ts'
 import type { ProcessFacts } from '../../record/diagnosis.ts'
 
 /** /proc counts time in units of USER_HZ, which is 100 on every architecture that Node supports. */
 const MS_PER_TICK = 10
 
-function read(path: string): string {
-  try {
-    return readFileSync(path, 'latin1')
-  } catch {
-    return ''
-  }
-}
-
-/** @param directory That of a process or thread in /proc. */
-export const statOf = (directory: string): ProcStat | null => parseProcStat(read(`${directory}/stat`))
-
 export function processFacts(pid: number): ProcessFacts {
-  const mainThread = `/proc/${pid}/task/${pid}`
-  const [whole, main] = [statOf(`/proc/${pid}`), statOf(mainThread)]
-  const status = read(`/proc/${pid}/status`)
+  const mainThread = `${pid}/task/${pid}`
+  const [whole, main] = [statOf(pid), statOf(mainThread)]
+  const status = procFile(`${pid}/status`)
   // Anonymous memory where the kernel tells it: journals and memory-mapped datasets are no leak.
   const rssKiB = (/^RssAnon:\s+(\d+)/m.exec(status) ?? /^VmRSS:\s+(\d+)/m.exec(status))?.[1]
-  const io = /^rchar: (\d+)\nwchar: (\d+)/.exec(read(`${mainThread}/io`))
-  const delayNs = /^\d+ (\d+)/.exec(read(`${mainThread}/schedstat`))?.[1]
+  const io = /^rchar: (\d+)\nwchar: (\d+)/.exec(procFile(`${mainThread}/io`))
+  const delayNs = /^\d+ (\d+)/.exec(procFile(`${mainThread}/schedstat`))?.[1]
   return {
     ...(whole !== null && { state: whole.state, cpuMs: whole.cpuTicks * MS_PER_TICK }),
     ...(main !== null && { mainCpuMs: main.cpuTicks * MS_PER_TICK }),

@@ -20,7 +20,7 @@ export interface GpuReading {
   /** Empty if unknown. */
   uuid: string
   names: string[]
-  /** Where a GPU does not report a value, a basic one is NaN and any other is left out. */
+  /** What a GPU does not report, such as utilization under MIG, is left out. */
   values: number[]
   health: GpuHealth
 }
@@ -49,8 +49,8 @@ function readingOf(index: number, cells: readonly string[]): GpuReading {
     ...BASIC_NAMES.map(
       (name, at) => [name, numberOf(cells[at]) * (name.startsWith('memory') ? MIB : 1)] as const,
     ),
-    ...more.filter(([, value]) => Number.isFinite(value)),
-  ]
+    ...more,
+  ].filter(([, value]) => Number.isFinite(value))
   return {
     index,
     uuid,
@@ -95,3 +95,10 @@ export function isDevice(gpu: GpuName, visible: string | undefined, device: numb
   const entry = visible === undefined ? `${device}` : entriesOf(visible)[device]
   return entry !== undefined && isNamedBy(gpu, entry)
 }
+
+/** A UUID decides where both sides know it: a device cgroup gives every task its own GPU 0. */
+export const isUsedBy = (
+  gpu: GpuName,
+  { uuid, visible, device }: { uuid?: string; visible: string | undefined; device: number },
+): boolean =>
+  uuid !== undefined && gpu.uuid.startsWith('GPU-') ? gpu.uuid === uuid : isDevice(gpu, visible, device)

@@ -34,7 +34,7 @@ export function nodeValues(before: NodeReading, now: NodeReading): number[] {
   const all = now.cpuAll - before.cpuAll
   const busy = Math.min(1, Math.max(0, (now.cpuBusy - before.cpuBusy) / all))
   return [
-    all > 0 ? percent(busy) : 0, now.load, now.memory, now.memoryAll, rate('rx'), rate('tx'), rate('read'),
+    all <= 0 ? 0 : percent(busy), now.load, now.memory, now.memoryAll, rate('rx'), rate('tx'), rate('read'),
     rate('written'),
   ]
 }

@@ -63,6 +63,11 @@ export class Gpus {
     this.#isBusy = false
   }
 
+  /** Whether nvidia-smi lists other GPUs, but has never listed this one. */
+  isHidden(uuid: string): boolean {
+    return !this.#isBusy && this.#uuids.size > 0 && ![...this.#uuids.values()].includes(uuid)
+  }
+
   close(): void {
     this.#isClosed = true
     for (const child of this.#running.values()) child.kill('SIGKILL')
@@ -114,8 +119,9 @@ export class Gpus {
     const working: number[] = []
     for (const gpu of this.#isClosed ? [] : gpusOf(stdout)) {
       if (gpu.uuid.startsWith('GPU-')) this.#uuids.set(gpu.index, gpu.uuid)
+      if (gpu.values.length === 0) continue
       if (this.#isOurs(gpu.index)) take(gpu)
-      if (gpu.values.some(Number.isFinite)) working.push(gpu.index)
+      working.push(gpu.index)
     }
     return { working, error }
   }

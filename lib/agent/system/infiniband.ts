@@ -3,6 +3,7 @@ import { existsSync, readdirSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { monotonicMs } from '../../base/clock.ts'
+import { sysPath } from '../../base/platform.ts'
 import { INFINIBAND_PORTS_MAX } from '../limits.ts'
 import type { Take } from './core-system.ts'
 
@@ -38,7 +39,7 @@ export class Infiniband {
   }
 
   /** Null on a host without RDMA counters, which then costs nothing per sample. */
-  static find(root = '/sys/class/infiniband', now = monotonicMs): Infiniband | null {
+  static find(root = sysPath('class/infiniband'), now = monotonicMs): Infiniband | null {
     const ports = entries(root).flatMap((device) => entries(join(device, 'ports')))
     const counters = ports.slice(0, INFINIBAND_PORTS_MAX).flatMap((port) => {
       const layout = LAYOUTS.find(({ files }) => existsSync(join(port, files[0]!)))

@@ -1,11 +1,14 @@
 /**
  * Agent, sampler: reads the node, its workers and its GPUs.
  *
- * In: /proc. Out: values under their names. Invariants: a look costs some dozen small reads, no process and
+ * In: /proc, or else Node's `os` module and `ps`.
+ * Out: values under their names. Invariants: a look costs some dozen small reads, no process and
  * no wait; what cannot be read is left out. GPUs and InfiniBand are sampled asynchronously.
  */
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
+import { cpus, freemem, loadavg, totalmem } from 'node:os'
 import { delimiter, join } from 'node:path'
+import { HAS_PROC, procFile, psProcesses, sysPath } from '../../base/platform.ts'
 import { SYSTEM_PROCESSES_MAX } from '../limits.ts'
 import type { Origin } from '../../record/index.ts'
 import type { GpuUser } from '../probes/probe.ts'
@@ -13,7 +16,7 @@ import {
   cpuOf, diskOf, memoryOf, networkOf, nodeValues, NODE_NAMES, rankNames, rankValues, rssOf, ticksOf,
   type NodeReading, type RankReading, type Take,
 } from './core-system.ts'
-import { isDevice } from './core-gpus.ts'
+import { isUsedBy } from './core-gpus.ts'
 import { Gpus, type ReportGpus } from './gpus.ts'
 import { Infiniband } from './infiniband.ts'
 
@@ -25,7 +28,7 @@ export class Sampler {
   readonly #ranks = new Map<string, RankReading>()
   #node: NodeReading
 
-  /** The first rates are since now. @throws the system's error where there is no /proc. */
+  /** The first rates are since now. */
   constructor(env: NodeJS.ProcessEnv, at: number, report: ReportGpus, infiniband = Infiniband.find()) {
     const nvidia = onPath('nvidia-smi', env)
     this.#gpus = nvidia === null ? null : new Gpus(nvidia, report)
@@ -37,9 +40,11 @@ export class Sampler {
   /** `workers` live in our pid namespace. */
   sample(workers: readonly Origin[], at: number, take: Take): void {
     const node = this.#readNode(at)
-    take(NODE_NAMES, nodeValues(this.#node, node))
+    const values = nodeValues(this.#node, node)
+    take(NODE_NAMES.filter((_, i) => Number.isFinite(values[i])), values.filter(Number.isFinite))
     this.#node = node
-    for (const worker of workers) this.#sampleRank(worker, at, take)
+    const read = rankReader()
+    for (const worker of workers) this.#sampleRank(worker, read(worker, at), take)
     const live = new Set(workers.map(({ instance }) => instance))
     for (const instance of this.#ranks.keys()) if (!live.has(instance)) this.#ranks.delete(instance)
     void this.#infiniband?.sample(take)
@@ -48,15 +53,19 @@ export class Sampler {
   /** Those that any of these processes can see. The values come later. */
   sampleGpus(workers: readonly Origin[], users: readonly GpuUser[], at: number, take: Take): void {
     const visible = [...workers.map(({ gpus }) => gpus), ...users.map((user) => user.visible)]
-    void this.#gpus?.sample(at, visible, (gpu) => {
+    visible.push(...users.flatMap(({ uuid }) => uuid ?? []))
+    const gpus = this.#gpus
+    void gpus?.sample(at, visible, (gpu) => {
       take(gpu.names, gpu.values)
-      for (const user of users) if (isDevice(gpu, user.visible, user.device)) user.tell(gpu.health)
+      for (const user of users) if (isUsedBy(gpu, user)) user.tell(gpu.health)
+    }).then(() => {
+      for (const user of users) if (user.uuid !== undefined && gpus.isHidden(user.uuid)) user.tellHidden()
     })
   }
 
   /** Called once a worker is known, so that its first rate is not since its birth. */
   watch(worker: Origin, at: number): void {
-    const reading = readRank(worker, at)
+    const reading = rankReader()(worker, at)
     if (reading !== null) this.#ranks.set(worker.instance, reading)
   }
 
@@ -64,9 +73,8 @@ export class Sampler {
     this.#gpus?.close()
   }
 
-  #sampleRank(worker: Origin, at: number, take: Take): void {
+  #sampleRank(worker: Origin, now: RankReading | null, take: Take): void {
     const before = this.#ranks.get(worker.instance)
-    const now = readRank(worker, at)
     if (now === null) {
       this.#ranks.delete(worker.instance)
       return
@@ -76,22 +84,46 @@ export class Sampler {
   }
 
   #readNode(at: number): NodeReading {
-    const cpu = cpuOf(read('/proc/stat'))
-    const memory = memoryOf(read('/proc/meminfo'))
+    if (!HAS_PROC) return portableReading(at)
+    const cpu = cpuOf(procFile('stat'))
+    const memory = memoryOf(procFile('meminfo'))
     // In a container the one interface has no device of its own.
-    const net = networkOf(optional('/proc/net/dev'), (name) =>
-      name === 'eth0' || this.#isHardware(`/sys/class/net/${name}/device`))
-    const disk = diskOf(optional('/proc/diskstats'), (name) => this.#isHardware(`/sys/block/${name}/device`))
+    const net = networkOf(procFile('net/dev'), (name) =>
+      name === 'eth0' || this.#isHardware(`class/net/${name}/device`))
+    const disk = diskOf(procFile('diskstats'), (name) => this.#isHardware(`block/${name}/device`))
     return {
-      at, cpuBusy: cpu.busy, cpuAll: cpu.all, load: Number.parseFloat(optional('/proc/loadavg')) || 0,
+      at, cpuBusy: cpu.busy, cpuAll: cpu.all, load: Number.parseFloat(procFile('loadavg')) || 0,
       memory: memory.used, memoryAll: memory.all, ...net, ...disk,
     }
   }
 
   #isHardware(path: string): boolean {
     let known = this.#hardware.get(path)
-    if (known === undefined) this.#hardware.set(path, known = existsSync(path))
+    if (known === undefined) this.#hardware.set(path, known = existsSync(sysPath(path)))
     return known
+  }
+}
+
+/** Network and disk traffic are unknown. */
+function portableReading(at: number): NodeReading {
+  const times = cpus().map((core) => core.times)
+  const cpuBusy = times.reduce((sum, { user, nice, sys, irq }) => sum + user + nice + sys + irq, 0)
+  return {
+    at, cpuBusy, cpuAll: times.reduce((sum, { idle }) => sum + idle, cpuBusy) || NaN,
+    load: loadavg()[0] ?? NaN, memory: totalmem() - freemem(), memoryAll: totalmem(),
+    rx: NaN, tx: NaN, read: NaN, written: NaN,
+  }
+}
+
+/** Without /proc, one call of `ps` serves all ranks. */
+function rankReader(): typeof readRank {
+  if (HAS_PROC) return readRank
+  const all = psProcesses()
+  return (worker, at) => {
+    const tree = all.filter(({ pid }) => pid === worker.pid)
+    for (const { pid } of tree) tree.push(...all.filter(({ parent }) => parent === pid))
+    const sum = (field: 'cpuTicks' | 'rssBytes'): number => tree.reduce((total, one) => total + one[field], 0)
+    return tree.length === 0 ? null : { at, ticks: sum('cpuTicks'), rss: sum('rssBytes') }
   }
 }
 
@@ -102,29 +134,15 @@ function readRank({ pid, procStart }: Origin, at: number): RankReading | null {
   const pids = [pid]
   for (let i = 0; i < pids.length && i < SYSTEM_PROCESSES_MAX; i++) {
     const one = pids[i]!
-    try {
-      const own = ticksOf(read(`/proc/${one}/stat`), i === 0 ? procStart : null)
-      if (own === null) return null
-      ticks += own
-      rss += rssOf(read(`/proc/${one}/status`))
-    } catch {
-      if (i === 0) return null
-    }
-    for (const child of optional(`/proc/${one}/task/${one}/children`).split(' ')) {
+    const own = ticksOf(procFile(`${one}/stat`), i === 0 ? procStart : null)
+    if (own === null) return null
+    ticks += own
+    rss += rssOf(procFile(`${one}/status`))
+    for (const child of procFile(`${one}/task/${one}/children`).split(' ')) {
       if (child !== '') pids.push(Number(child))
     }
   }
   return { at, ticks, rss }
-}
-
-const read = (path: string): string => readFileSync(path, 'latin1')
-
-function optional(path: string): string {
-  try {
-    return read(path)
-  } catch {
-    return ''
-  }
 }
 
 function onPath(name: string, env: NodeJS.ProcessEnv): string | null {

@@ -7,7 +7,6 @@
  * instance, and nothing of it goes to disk. A started agent begins a new one.
  */
 import { monotonicMs, wallMs } from '../../base/clock.ts'
-import { messageOf } from '../../base/errors.ts'
 import { bootId, newInstanceId, pidNamespace, procStart } from '../../journal/index.ts'
 import { SYSTEM_WAIT_MS } from '../limits.ts'
 import { Kind, type Bodies, type InstanceId, type Origin } from '../../record/index.ts'
@@ -54,11 +53,7 @@ export class SystemMetrics {
   constructor(options: SystemOptions) {
     this.#options = options
     if (options.intervalMs === 0) return
-    try {
-      this.#sampler = new Sampler(options.env, monotonicMs(), (text, isLoss) => this.#report(text, isLoss))
-    } catch (error) {
-      options.notes.once(`system metrics are unavailable on this node: ${messageOf(error)}`)
-    }
+    this.#sampler = new Sampler(options.env, monotonicMs(), (text, isLoss) => this.#report(text, isLoss))
   }
 
   /** A worker of this node was found. */

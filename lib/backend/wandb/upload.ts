@@ -3,7 +3,9 @@ import {
   closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, statSync, writeFileSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { wallMs } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
+import { isRunning, procStart, WITHIN } from '../../base/platform.ts'
 import { isAnswer } from '../../http/core-answer.ts'
 import { WANDB_LOOK_MS, WANDB_SAID_CHARS, WANDB_SYNC_MS } from './limits.ts'
 import { commandLine } from '../../record/command-line.ts'
@@ -102,14 +104,15 @@ export class Upload {
       rmSync(this.log, { force: true })
       const log = openSync(this.log, 'w', 0o600)
       // It writes a log of its own into the folder `wandb` of where it works.
-      const child = spawn('timeout', [`${WANDB_SYNC_MS / 1000}`, program, 'sync', this.dir], {
+      const command = [`${WANDB_SYNC_MS / 1000}`, program, 'sync', this.dir]
+      const child = spawn('/bin/sh', ['-c', `${WITHIN}within "$@"`, 'rankzero', ...command], {
         cwd: dirname(dirname(this.dir)), env: { ...Object.fromEntries(kept), ...login }, detached: true,
         stdio: ['ignore', log, log],
       })
       closeSync(log)
       child.on('error', (error) => { this.why = messageOf(error) })
       child.unref()
-      writeFileSync(this.workerFile, `${child.pid ?? ''} ${this.version()}`)
+      writeFileSync(this.workerFile, `${child.pid ?? ''} ${this.version()} ${procStart(child.pid ?? 0)}`)
     } catch (error) {
       this.why = messageOf(error)
     }
@@ -124,7 +127,7 @@ export class Upload {
   }
 
   /** Who was started last, by us or by an earlier head, and for which version of the file. */
-  private worker(): [pid?: string, version?: string] {
+  private worker(): [pid?: string, version?: string, start?: string] {
     try {
       return readFileSync(this.workerFile, 'utf8').split(' ') as [string, string]
     } catch {
@@ -133,12 +136,10 @@ export class Upload {
   }
 
   private isAtWork(): boolean {
-    const [pid = ''] = this.worker()
-    try {
-      return pid !== '' && readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(this.dir)
-    } catch {
-      return false
-    }
+    const [pid, , start = 0] = this.worker()
+    const startedAt = statSync(this.workerFile, { throwIfNoEntry: false })?.mtimeMs ?? 0
+    // After its timeout, the PID can only be another process's.
+    return isRunning(Number(pid), Number(start)) && wallMs() - startedAt < 2 * WANDB_SYNC_MS
   }
 
   private version(): string {

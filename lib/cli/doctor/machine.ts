@@ -1,9 +1,9 @@
 /** The machine: Node, the addon, libraries that are compiled for it, limits of the kernel. */
 import { existsSync } from 'node:fs'
 import { messageOf } from '../../base/errors.ts'
+import { procFile, sysPath } from '../../base/platform.ts'
 import { LISTEN_BACKLOG } from '../../wire/limits.ts'
 import { OPEN_FILES_MIN, PROCESSES_MIN } from '../limits.ts'
-import { contentOf } from '../../logger/facts.ts'
 import { installation } from '../../base/installation.ts'
 import { native } from '../../base/native.ts'
 import { cliOf } from '../../daemon/spawn.ts'
@@ -58,12 +58,12 @@ export interface Limits {
 }
 
 export function readLimits(): Limits {
-  const limits = contentOf('/proc/self/limits')
+  const limits = procFile('self/limits')
   const of = (name: string): number | null => {
     const match = new RegExp(`^Max ${name}\\s+(\\d+)`, 'm').exec(limits)
     return match === null ? null : Number(match[1])
   }
-  const somaxconn = Number.parseInt(contentOf('/proc/sys/net/core/somaxconn'))
+  const somaxconn = Number.parseInt(procFile('sys/net/core/somaxconn'))
   return {
     openFiles: of('open files'), processes: of('processes'), memlock: of('locked memory'),
     somaxconn: Number.isNaN(somaxconn) ? null : somaxconn,
@@ -82,7 +82,7 @@ export function limitFindings(limits: Limits, several: boolean): Finding[] {
     warn(`only ${processes} processes and threads are allowed; trainers with data loaders need more`,
       `ulimit -u ${4 * PROCESSES_MIN}`)
   }
-  if (memlock !== null && existsSync('/sys/class/infiniband')) {
+  if (memlock !== null && existsSync(sysPath('class/infiniband'))) {
     warn(`the locked memory limit is ${memlock} bytes, but InfiniBand on this machine needs to pin buffers`,
       'ulimit -l unlimited (limits.conf, or docker run --ulimit memlock=-1)')
   }

@@ -1,9 +1,10 @@
 /** The directories that a run needs: their file systems, their room, whether they can be written. */
-import { existsSync, mkdtempSync, readFileSync, rmdirSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { storeOf } from '../../artifact/index.ts'
 import { isLinked } from '../../artifact/layout.ts'
 import { hasRegistry } from '../../artifact/registry.ts'
+import { procFile } from '../../base/platform.ts'
 import { plural } from '../../base/terminal.ts'
 import { RING_BYTES, SHM_FACTOR, SHM_FREE_BYTES_MIN } from '../../journal/limits.ts'
 import { native } from '../../base/native.ts'
@@ -67,7 +68,7 @@ export function waitingFindings(dir: string, env: NodeJS.ProcessEnv): Finding[] 
 }
 
 /** Hosts that do not see each other's locks would write one file at once. */
-export function lockFindings(places: readonly Place[], mountinfo = mounts()): Finding[] {
+export function lockFindings(places: readonly Place[], mountinfo = procFile('self/mountinfo')): Finding[] {
   return places.flatMap(({ what, path }) => {
     const option = what === 'journals' ? null : localLocksOf(mountinfo, path)
     return option === null ? [] : [{
@@ -76,14 +77,6 @@ export function lockFindings(places: readonly Place[], mountinfo = mounts()): Fi
       remedy: 'use it from one host only, or mount it without that option',
     }]
   })
-}
-
-function mounts(): string {
-  try {
-    return readFileSync('/proc/self/mountinfo', 'utf8')
-  } catch {
-    return ''
-  }
 }
 
 /** Versions of artifacts are there for other tools, too, where their store can have a link. */

@@ -8,9 +8,10 @@
  * alone.
  */
 import { spawn, type ChildProcess } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { readStatus } from '../../backend/local.ts'
+import { SHARED_MEMORY } from '../../base/platform.ts'
 import { ledgerPath } from '../../ledger/run-paths.ts'
 import { monotonicMs, sleep } from '../../base/clock.ts'
 import { RankzeroError } from '../../base/errors.ts'
@@ -65,7 +66,7 @@ interface Struck { kills: number; stops: number; killed: Map<number, number> }
 export async function drill(options: DrillOptions): Promise<Verdict> {
   mkdirSync(options.dir, { recursive: true })
   const root = mkdtempSync(join(options.dir, 'rankzero-drill-'))
-  const shm = existsSync('/dev/shm') ? join('/dev/shm', basename(root)) : join(root, 'shm')
+  const shm = join(SHARED_MEMORY, `${basename(root)}-shm`)
   const sweep = (): void => {
     for (const { pid } of processesOf(root)) signal(pid, 'SIGKILL')
     rmSync(shm, { recursive: true, force: true })

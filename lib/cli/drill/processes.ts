@@ -1,6 +1,7 @@
 /** The processes of one drill: ours have its directory in their command line. */
-import { readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
+import { listProcesses } from '../../base/platform.ts'
 
 export type Kind = 'worker' | 'agent' | 'aggregator' | 'supervisor'
 
@@ -12,10 +13,10 @@ export interface Found { pid: number; kind: Kind }
 
 /** Live processes that work for the drill in `root`. */
 export function processesOf(root: string): Found[] {
-  return readdirSync('/proc').flatMap((name) => {
-    const argv = /^\d+$/.test(name) ? argvOf(name) : []
+  return listProcesses().flatMap((one) => {
+    const argv = one.argv()
     const kind = argv.some((word) => word.includes(root)) ? kindOf(argv) : null
-    return kind === null ? [] : [{ pid: Number(name), kind }]
+    return kind === null ? [] : [{ pid: one.pid, kind }]
   })
 }
 
@@ -25,14 +26,6 @@ export function lifeOf(root: string, rank: number): number | null {
     return Number(readFileSync(join(root, `life.${rank}`), 'utf8')) || null
   } catch {
     return null
-  }
-}
-
-function argvOf(pid: string): string[] {
-  try {
-    return readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0')
-  } catch {
-    return [] // Gone between two looks.
   }
 }
 

@@ -1,17 +1,22 @@
 /** What `rankzero status` and `sync` say of versions, and of what is still to come. */
+import { printable } from '../../base/printable.ts'
 import { count, plural } from '../../base/terminal.ts'
+import type { ArtifactProblem } from '../../record/artifact.ts'
 import type { ArtifactsStatus, PendingPart } from '../../record/run-status.ts'
 import { style } from '../io/output.ts'
 
 const LISTED_MAX = 3
 
 /** Nothing where no artifact was logged. */
-export function artifactFields(artifacts: ArtifactsStatus | undefined): [string, string][] {
-  if (artifacts === undefined) return []
+export function artifactFields(
+  artifacts: ArtifactsStatus = { count: 0, newest: [] }, problems: readonly ArtifactProblem[] = [],
+): [string, string][] {
   const { count: all, newest, pending = [], used = [], references = [] } = artifacts
   const last = newest.at(-1)
   const incomplete = newest.filter(({ missing }) => missing !== undefined)
   const read = used.length > LISTED_MAX ? [...used.slice(0, LISTED_MAX), '…'] : used
+  const refused = problems.filter(({ name, step }) =>
+    ![...pending, ...incomplete].some((shown) => shown.name === name && shown.step === step))
   const lines = [
     ...used.length === 0 ? [] : [`uses ${read.join(', ')}`],
     ...references.slice(0, LISTED_MAX).map(({ uri, list, files = 0, bytes = 0, error }) => list === undefined
@@ -24,6 +29,8 @@ export function artifactFields(artifacts: ArtifactsStatus | undefined): [string,
     ...pending.slice(0, LISTED_MAX).map((part) => part.error === undefined ? partText(part)
       : style('red', partText(part))),
     ...pending.length > LISTED_MAX ? [`… ${pending.length - LISTED_MAX} more (see --json)`] : [],
+    ...refused.slice(-LISTED_MAX).map(({ message }) => style('red', printable(message))),
+    ...refused.length > LISTED_MAX ? [`… ${refused.length - LISTED_MAX} more (see rankzero audit)`] : [],
   ]
   return lines.map((line, i) => [i === 0 ? 'artifacts' : '', line])
 }

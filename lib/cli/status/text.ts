@@ -70,7 +70,7 @@ export function fieldsOf(status: ShownStatus, now: number, withDetails = false):
     ...loaderFields(status.phases),
     ...(status.checksOff ?? []).map((off): [string, string] => ['diagnosis', checkOffText(off)]),
     ['points', pointsLine(status)],
-    ...artifactFields(status.artifacts),
+    ...artifactFields(status.artifacts, status.artifactProblems),
     ...status.backends.flatMap((backend): Field[] =>
       [['backend', backendLine(backend)], ...omissionFields(backend), ...callFields(backend)]),
     ...(work === '' ? [] : [['processes', work] satisfies Field]),

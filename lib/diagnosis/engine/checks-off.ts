@@ -66,6 +66,13 @@ interface Told {
   event: Record<string, unknown>
 }
 
+/** What cannot work on a system such as macOS. Only the status lists it, since nobody can fix it. */
+export const offWithoutProc = (time: number): Told[] =>
+  ['abort', 'process_details'].map((check) => ({
+    time,
+    event: { type: 'check-off', check, reason: 'this system has no /proc' },
+  }))
+
 /** The `checksOff` field of the status, from the stored totals and the parts that failed to load. */
 export function checksOffField(totals: unknown, events: readonly Told[] = []): { checksOff?: CheckOff[] } {
   const all = new ChecksOff(totals)

@@ -68,7 +68,7 @@ class Run:
 
     @property
     def dir(self) -> Optional[str]:
-        """The run directory on the head node. Known when `id` is."""
+        """The run directory on the head node. Known when `id` is. If disabled, a temporary directory."""
         return None
 
     @property
@@ -400,8 +400,11 @@ class Run:
             full = named(str(name), source, kind, suffix)
             self.asset(source, name=full, type=kind, step=step, metadata=about)
         except Exception as error:
-            say_once("rankzero", str(name), "%s: %s" % (type(error).__name__, error))
-            self._note_unlogged(str(name), str(error))
+            why = str(error) or type(error).__name__
+            if isinstance(error, MemoryError):
+                why = "there is not enough memory to convert it; store a large file with run.asset()"
+            say_once("rankzero", str(name), "%s: %s" % (type(error).__name__, why))
+            self._note_unlogged(str(name), why)
 
     def _note_unlogged(self, name: str, why: str) -> None:
         """Lists a refused file in the run's status."""

@@ -10,6 +10,7 @@ Whatever goes wrong here is reported, and the script runs as it would without th
 
 import os
 import sys
+import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 CLIENT = os.path.normpath(os.path.join(HERE, "../rankzero"))
@@ -39,10 +40,12 @@ def tell_supervisor(check, reason):
     It is not in RANKZERO_SHM_DIR, which may be on a disk that hangs.
     """
     supervisor = os.environ["RANKZERO_SUPERVISOR"]
-    with open("/proc/sys/kernel/random/boot_id") as file:
+    # As in _base/process.py, which may be what failed to load.
+    boot_id = "/proc/sys/kernel/random/boot_id"
+    with open(boot_id if os.path.exists(boot_id) else os.devnull) as file:
         if not supervisor.endswith(file.read().strip()):
             return  # It is on another node.
-    shm = "/dev/shm/rankzero-%d" % os.getuid()
+    shm = "%s/rankzero-%d" % ("/dev/shm" if os.path.exists("/dev/shm") else "/tmp", os.getuid())
     folder = os.path.join(shm, supervisor + ".off")
     for path in (shm, folder):
         os.makedirs(path, 0o700, True)
@@ -159,6 +162,7 @@ def go_on():
 
 
 def install():
+    vars(sys).setdefault("_rankzero_started", time.time())  # See _logger/provenance.py.
     for each in TAKEN:
         if each.rstrip("+") in MODULES:
             sys.meta_path.insert(0, Taker(each.rstrip("+"), each.endswith("+")))

@@ -2,7 +2,8 @@ import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { least } from '../../base/extremes.ts'
-import { CHECKS_OFF, checksOffField } from '../../diagnosis/engine/checks-off.ts'
+import { ANY_START } from '../../base/platform.ts'
+import { CHECKS_OFF, checksOffField, offWithoutProc } from '../../diagnosis/engine/checks-off.ts'
 import { PHASE_TIMES, phasesField } from '../../diagnosis/phases/tracker.ts'
 import { isOfEntries, isOfEvents, takesFilesOnly } from '../../backend/index.ts'
 import { inodeOf, stampOf } from '../../backend/local.ts'
@@ -94,6 +95,12 @@ export interface StatusContext {
   fault: string
 }
 
+function checksOffOf(state: State, newest: Origin | undefined): Pick<RunStatus, 'checksOff'> {
+  const lacksProc = newest?.bootId === '' && newest.procStart === ANY_START
+  const events = lacksProc ? [...state.events, ...offWithoutProc(newest.startedAt)] : state.events
+  return checksOffField(state.findings.totals.get(CHECKS_OFF), events)
+}
+
 /** The object behind `rankzero status --json`. Point counts are of worker instances. */
 export function statusOf(state: State, context: StatusContext, now: number): RunStatus {
   const { run, dir, term, endedAt, fault, agents, session, signs = 0 } = context
@@ -127,7 +134,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     ...times, ...queuedField(lifetimes, times.endedAt), updatedAt: now,
     ...goodputField(state, workers, times),
     ...phasesField(state.findings.totals.get(PHASE_TIMES)),
-    ...checksOffField(state.findings.totals.get(CHECKS_OFF), state.events),
+    ...checksOffOf(state, (workers.at(-1) ?? supervisors.at(-1))?.origin),
     failed: withLogs(failed, dir), ...stopped === null ? {} : { stopped },
     processes: [
       ...supervisors.map(({ origin }) => processOf('supervisor', origin)),

@@ -44,8 +44,3 @@ def read_aside(path: str) -> bytes:
 
 def answers(path: str) -> bool:
     return ask(["sh", "-c", TOUCH, "rankzero", path], DISK_ANSWER_MS) is not None
-
-
-def is_in_memory(directory: str) -> bool:
-    """By its name alone: asking the file system is what may hang."""
-    return directory.startswith("/dev/shm/")

@@ -4,6 +4,8 @@ import os
 import re
 from typing import List, Optional, Tuple
 
+from .process import proc_file
+
 FILE_NAME_BYTES_MAX = 255
 DRIVERS = r"(?:fuse\.)?(rclone|s3fs|gcsfuse|mountpoint-s3|goofys|geesefs|blobfuse2?)"
 
@@ -45,11 +47,7 @@ def _local_root() -> str:
 
 
 def _mounts() -> List[Tuple[str, Optional[str]]]:
-    try:
-        with open("/proc/self/mounts", errors="surrogateescape") as table:
-            text = table.read()
-    except OSError:
-        return []
+    text = proc_file("self/mounts")
     mounts = []
     for line in text.split("\n")[:-1] if " fuse" in text else []:
         source, point, kind = line.split(" ")[:3]

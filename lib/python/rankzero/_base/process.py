@@ -1,8 +1,15 @@
-"""Processes and files, as the journal and the rank need them. Nothing here raises but own_directory."""
+"""Processes and files, and all that depends on /proc or /dev/shm, which macOS lacks.
+
+Nothing here raises but own_directory. lib/base/platform.ts does the same for Node.
+"""
 import os
 import stat
-from typing import List, NamedTuple, Tuple, Union
+from typing import List, Mapping, NamedTuple, Tuple, Union
 
+HAS_PROC = os.path.exists("/proc/self/status")
+SHARED_MEMORY = "/dev/shm" if os.path.exists("/dev/shm") else "/tmp"
+ANY_START = 1
+"""The start time of every live process without /proc, so that comparing start times compares liveness."""
 ANCESTORS_MAX = 64
 """More ancestors than any launcher stacks up; ends a loop that a racing /proc could show."""
 
@@ -36,6 +43,26 @@ def content_of(path: str) -> str:
         return ""
 
 
+def proc_file(path: str) -> str:
+    """A file below /proc, decoded like a path. Empty if it cannot be read."""
+    try:
+        with open("/proc/" + path, "rb") as file:
+            return os.fsdecode(file.read())
+    except OSError:
+        return ""
+
+
+def shm_dir(env: Mapping[str, str]) -> str:
+    given = env.get("RANKZERO_SHM_DIR")
+    # A URL is reported where the settings are read.
+    return given if given and "://" not in given else "%s/rankzero-%d" % (SHARED_MEMORY, os.getuid())
+
+
+def is_in_memory(directory: str) -> bool:
+    """By its name alone: asking the file system is what may hang."""
+    return directory.startswith(SHARED_MEMORY + "/")
+
+
 def _stat_of(pid: int) -> Tuple[str, List[str]]:
     """Command name, and the fields of /proc/<pid>/stat from the third (state) on; ('', []) without one."""
     text = content_of("/proc/%d/stat" % pid)
@@ -47,18 +74,20 @@ def _stat_of(pid: int) -> Tuple[str, List[str]]:
 
 def proc_start(pid: int) -> int:
     """Field 22 of /proc/<pid>/stat, clock ticks since boot; 0 when unknown."""
+    if not HAS_PROC:
+        return ANY_START if is_running(pid, 0) else 0
     fields = _stat_of(pid)[1]
     return int(fields[19]) if len(fields) > 19 else 0
 
 
 def is_running(pid: int, start: int) -> bool:
-    """False for a zombie, too. `start`: its `proc_start`; without /proc that is 0, and the PID must do."""
-    if start != 0:
+    """False for a zombie, too. `start`: its `proc_start`; without /proc, the PID must do."""
+    if HAS_PROC and start != 0:
         fields = _stat_of(pid)[1]
         return len(fields) > 19 and int(fields[19]) == start and fields[0] not in ("Z", "X")
     try:
         os.kill(pid, 0)
-    except OSError:
+    except (OSError, OverflowError):
         return False
     return True
 
@@ -86,7 +115,7 @@ def read_facts() -> Facts:
     while above > 0 and len(found) < ANCESTORS_MAX:
         name, fields = _stat_of(above)
         known = len(fields) > 19
-        found.append(ProcessFact(above, int(fields[19]) if known else 0, name))
+        found.append(ProcessFact(above, int(fields[19]) if known else proc_start(above), name))
         above = int(fields[1]) if known else 0
     namespaces = (pid_namespace(), _namespace_inode("net"))
     return Facts(pid, proc_start(pid), boot_id(), os.getuid(), tuple(found), *namespaces)

@@ -4,9 +4,9 @@ Each process has one directory, removed at exit. The next process on the host re
 """
 
 import atexit
-import fcntl
 import os
 import shutil
+import sys
 import tempfile
 import threading
 from contextlib import suppress
@@ -66,6 +66,10 @@ def release(source: Any) -> None:
 
 
 def _claim(parent: str) -> str:
+    if sys.platform == "win32":
+        return tempfile.mkdtemp()
+    import fcntl
+
     parent = os.path.abspath(parent)
     # Some network file systems have only local locks, so other hosts' directories are left alone.
     prefix = ".staging-%s-" % boot_id()

@@ -9,8 +9,8 @@ from contextlib import suppress
 from functools import lru_cache
 from typing import Any, Mapping, Tuple
 
-from .._base.bounded_io import answers, is_in_memory
-from .._base.process import own_directory, remove_file, write_whole
+from .._base.bounded_io import answers
+from .._base.process import is_in_memory, own_directory, remove_file, write_whole
 from . import format
 from .limits import RECORD_BYTES_MAX, RECORDS_FILE_BYTES
 

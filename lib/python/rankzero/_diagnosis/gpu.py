@@ -80,7 +80,8 @@ class Gpu:
             return
         if timer.device is None:
             timer.device = CudaClock(cuda, device, timer.gc_seconds)
-            self._probe.emit("device", index=device.index, visible=os.environ.get("CUDA_VISIBLE_DEVICES"))
+            visible = os.environ.get("CUDA_VISIBLE_DEVICES")
+            self._probe.emit("device", index=device.index, visible=visible, uuid=_uuid_of(cuda, device))
 
     def enter_stream_wait(self, _: Any) -> bool:
         """In a job with one rank, another stream can only be running the rank's own work."""
@@ -160,3 +161,10 @@ class Gpu:
         cuda.set_stream(stream)
         # Another library may be capturing on it.
         return not cuda.is_current_stream_capturing() and bool(stream.query())
+
+
+def _uuid_of(cuda: Any, device: Any) -> "str | None":
+    """As nvidia-smi prints it, which lists no MIG instances."""
+    properties = cuda.get_device_properties(device)
+    uuid = str(getattr(properties, "uuid", ""))
+    return "GPU-" + uuid if uuid.strip("0-") and "MIG" not in properties.name else None

@@ -6,7 +6,7 @@ import sys
 import time
 from typing import Any, Dict, Mapping, Optional, Tuple
 
-from .._base.process import content_of, read_facts
+from .._base.process import proc_file, read_facts
 from .._rank.detect import DEFAULT_ROLE, SINGLE, identify
 from .._rank.launchers import LAUNCHER_NAMES
 from .._rank.role import role_of
@@ -94,5 +94,5 @@ def is_launcher() -> bool:
     script = os.path.basename(getattr(sys, "argv", [""])[0])
     if script != "-m":
         return script in LAUNCHER_NAMES
-    words = getattr(sys, "orig_argv", None) or content_of("/proc/self/cmdline").split("\0")
+    words = getattr(sys, "orig_argv", None) or proc_file("self/cmdline").split("\0")
     return any(flag == "-m" and LAUNCHER_MODULES.fullmatch(name) for flag, name in zip(words, words[1:]))

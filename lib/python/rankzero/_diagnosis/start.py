@@ -13,6 +13,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any, Callable, Mapping, Optional, Tuple
 
 from .._base.messages import say_line
+from .._base.process import shm_dir
 from . import format, identity
 from .boot import MARK, read_mark, report_failure, signature
 from .children import watch_children
@@ -99,7 +100,7 @@ def watch(torch: Any) -> None:
             from .hooks import TorchHooks  # Processes without PyTorch start without it.
 
             _hooks = TorchHooks(torch, _on_group, _on_step, lambda: _logged_step() if _logged_step else -1)
-            watch_children(_shm_directory(os.environ))
+            watch_children(os.path.abspath(shm_dir(os.environ)))
         if _probe is not None:
             _hooks.attach(_probe)
     except Exception as error:
@@ -183,7 +184,7 @@ def _begin(fields: identity.Fields, env: Mapping[str, str]) -> Probe:
     if is_same_job and not has_parent and pid != str(os.getpid()):
         _withdraw(directory)
     try:
-        _probe = probe = Probe(_shm_directory(env), {**identity.of_process(), **fields})
+        _probe = probe = Probe(os.path.abspath(shm_dir(env)), {**identity.of_process(), **fields})
     except OSError as error:
         raise OSError("%s; free shared memory, or set RANKZERO_SHM_DIR" % error) from None
     if has_parent:
@@ -198,11 +199,6 @@ def _begin(fields: identity.Fields, env: Mapping[str, str]) -> Probe:
     if _hooks is not None:
         _hooks.attach(probe)
     return probe
-
-
-def _shm_directory(env: Mapping[str, str]) -> str:
-    given = env.get("RANKZERO_SHM_DIR")
-    return os.path.abspath(given if given and "://" not in given else "/dev/shm/rankzero-%d" % os.getuid())
 
 
 def _install_handlers() -> None:

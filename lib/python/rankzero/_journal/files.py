@@ -12,11 +12,19 @@ from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Tup
 if sys.platform != "win32":
     import fcntl
 
-from .._base.bounded_io import answers, is_in_memory
+from .._base.bounded_io import answers
 from .._base.format import LOCK_NONE, LOCK_POSIX, OWNER_AT, TEXT_AT, encode_header
 from .._base.limits import RING_BYTES, SEGMENT_BYTES, SHM_FACTOR, SHM_FREE_BYTES_MIN
 from .._base.process import (
-    ForeignDirectory, file_system, free_bytes, own_directory, remove_file, temporary_suffix, write_whole,
+    ForeignDirectory,
+    file_system,
+    free_bytes,
+    is_in_memory,
+    own_directory,
+    remove_file,
+    shm_dir,
+    temporary_suffix,
+    write_whole,
 )
 from .._base.texts import as_utf8
 from ..errors import RankzeroError
@@ -79,12 +87,6 @@ def close_map(mapping: Optional[mmap.mmap]) -> None:
             mapping.close()
     except BufferError:
         pass  # A view of it is still in use: it goes with the view.
-
-
-def shm_dir(env: Mapping[str, str]) -> str:
-    given = env.get("RANKZERO_SHM_DIR")
-    # A URL is reported where the settings are read.
-    return given if given and "://" not in given else "/dev/shm/rankzero-%d" % os.getuid()
 
 
 def pending_dirs(directory: str) -> List[str]:

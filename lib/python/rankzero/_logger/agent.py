@@ -11,10 +11,10 @@ from typing import Callable, Dict, List, Mapping, NamedTuple, Optional
 from .._base.format import BEAT
 from .._base.limits import AGENT_START_PAUSE_MS_MAX, BEAT_STALE_MS, DAEMON_MEMORY, SHELL_MS
 from .._base.messages import say_line
+from .._base.process import is_in_memory, shm_dir
 from .._base.settings import read_path
 from .._base.texts import as_native
 from .._journal.disk_fault import disk_fault_text
-from .._journal.files import shm_dir
 from .._journal.header import agent_cell_in
 from .._journal.writer import Journal, now_ms
 
@@ -79,7 +79,7 @@ class AgentKeeper:
     def report_full_disk(self) -> None:
         """Says so if the aggregator has reported a full disk. Reads no disk but the one with the journal."""
         shm = shm_dir(self._options.env)
-        if shm.startswith("/dev/shm/") or os.path.dirname(self._journal.path) == shm:
+        if is_in_memory(shm) or os.path.dirname(self._journal.path) == shm:
             text = disk_fault_text(shm, self._options.meeting)
             if text is not None:
                 self._options.say(text)

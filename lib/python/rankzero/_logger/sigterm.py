@@ -13,7 +13,7 @@ import threading
 from contextlib import suppress
 from typing import Callable, Optional, Tuple
 
-from .._base.process import pid_namespace
+from .._base.process import pid_namespace, proc_file
 from .._journal import forks
 
 HOST_PID_NAMESPACE = 0xEFFFFFFC
@@ -98,11 +98,8 @@ def _watch(end_runs: Callable[[], None]) -> None:
 
 def _has_default_action() -> bool:
     """Asks the kernel, which also knows the handlers of C extensions. False without /proc."""
-    try:
-        with open("/proc/self/status", "rb") as status:
-            masks = [int(line.split()[1], 16) for line in status if line.startswith((b"SigCgt", b"SigIgn"))]
-    except (OSError, ValueError):
-        return False
+    status = proc_file("self/status").split("\n")
+    masks = [int(line.split()[1], 16) for line in status if line.startswith(("SigCgt", "SigIgn"))]
     return bool(masks) and not any(mask >> (signal.SIGTERM - 1) & 1 for mask in masks)
 
 

@@ -7,7 +7,7 @@ from math import inf
 from typing import Callable, Iterable
 
 from .._base.limits import UPLOAD_SHOWN_MS, UPLOAD_STALL_MS
-from .._journal.files import shm_dir
+from .._base.process import shm_dir
 from .._journal.writer import now_ms
 from . import sigterm
 

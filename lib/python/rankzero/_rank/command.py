@@ -4,7 +4,7 @@ import sys
 from contextlib import suppress
 from typing import Any, List
 
-from .._base.process import content_of
+from .._base.process import proc_file
 
 
 def command_words(world_size: int) -> List[str]:
@@ -17,7 +17,7 @@ def command_words(world_size: int) -> List[str]:
             if context.get_world_size() == world_size:
                 return ["ray", str(context.get_experiment_name()), *_ray_trial(context)]
     if words[:1] == ["-c"]:
-        return list(getattr(sys, "orig_argv", None) or content_of("/proc/self/cmdline").split("\0")[:-1])[1:]
+        return list(getattr(sys, "orig_argv", None) or proc_file("self/cmdline").split("\0")[:-1])[1:]
     return [] if words[:1] in ([""], ["-"]) else words
 
 

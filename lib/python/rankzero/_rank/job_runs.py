@@ -3,10 +3,8 @@ import json
 import os
 from typing import Any, Dict, List, Mapping
 
-from .._base.bounded_io import is_in_memory
 from .._base.limits import JOB_RUNS_BYTES_MAX
-from .._base.process import own_directory
-from .._journal.files import shm_dir
+from .._base.process import is_in_memory, own_directory, shm_dir
 
 
 def job_runs_path(env: Mapping[str, str], job: str) -> str:

@@ -4,11 +4,10 @@ A cluster that stands already, a container's entry point or `env -i` starts work
 their own. The environment with which a process began is in /proc, for its own user to read: the nearest
 process above us that has our variables tells them.
 """
-import os
 import re
 from typing import Dict, Mapping
 
-from .._base.process import Facts, boot_id, proc_start
+from .._base.process import Facts, boot_id, proc_file, proc_start
 
 MARK = "RANKZERO_SUPERVISOR"
 OF_ONE_PROCESS = frozenset((
@@ -32,7 +31,7 @@ def with_supervisor_above(env: Mapping[str, str], facts: Facts) -> Dict[str, str
 
 def is_supervised(env: Mapping[str, str]) -> bool:
     """Whether the supervisor of RANKZERO_SUPERVISOR (`<pid>:<start time>:<boot id>`) lives on this node."""
-    match = re.fullmatch(r"([0-9]{1,15}):([1-9][0-9]{0,18}):(.+)", env.get(MARK, ""))
+    match = re.fullmatch(r"([0-9]{1,15}):([1-9][0-9]{0,18}):(.*)", env.get(MARK, ""))
     if match is None or match.group(3) != boot_id():
         return False
     return proc_start(int(match.group(1))) == int(match.group(2))
@@ -40,10 +39,6 @@ def is_supervised(env: Mapping[str, str]) -> bool:
 
 def _environment_of(pid: int) -> Dict[str, str]:
     """Our own variables with which a process began; {} when it is not ours to read."""
-    try:
-        with open("/proc/%d/environ" % pid, "rb") as file:
-            entries = file.read().split(b"\0")
-    except OSError:
-        return {}
-    texts = (os.fsdecode(entry).partition("=") for entry in entries if entry.startswith(b"RANKZERO_"))
+    entries = proc_file("%d/environ" % pid).split("\0")
+    texts = (entry.partition("=") for entry in entries if entry.startswith("RANKZERO_"))
     return {name: value for name, _, value in texts}

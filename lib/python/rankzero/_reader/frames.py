@@ -10,7 +10,6 @@ import subprocess
 import sys
 import warnings
 from contextlib import suppress
-from fcntl import fcntl
 from itertools import chain
 from threading import Thread
 from typing import IO, Any, Dict, Iterator, List, NamedTuple, Tuple
@@ -106,6 +105,11 @@ def _ask(arguments: List[str]) -> Iterator[Frame]:
 
 def command_of(what: str) -> List[str]:
     """How to call it, as argv. Raises RankzeroError NOT_FOUND."""
+    if sys.platform == "win32":
+        raise RankzeroError(
+            "NOT_FOUND", "the rankzero command does not run on Windows; it is required to %s" % what,
+            "Use WSL, or read the run's Parquet files with pandas.",
+        )
     cli = cli_of(os.environ)
     if cli is None:
         raise RankzeroError(
@@ -126,6 +130,8 @@ def _start(argv: List[str]) -> "subprocess.Popen[bytes]":
             "Set RANKZERO_CLI to the path of the rankzero command.",
         ) from None
     if sys.platform == "linux" and process.stdout is not None:
+        from fcntl import fcntl
+
         with suppress(OSError):  # Whoever has many pipes gets no larger ones.
             fcntl(process.stdout, SET_PIPE_SIZE, PIPE_BYTES)
     return process
