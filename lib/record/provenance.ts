@@ -61,4 +61,8 @@ export interface Runtime {
   sources?: string[]
   /** When the process started (ms since the epoch). */
   since?: number
+  /** When its commit was current, if that is later than `since`. */
+  loadedAt?: number
+  /** How many packages enclose the script, if it ran with `python -m`. */
+  depth?: number
 }

@@ -1,17 +1,18 @@
 /** Real repositories of every kind that a trainer may stand in, asked by the real git. */
 import { execFileSync, spawn } from 'node:child_process'
 import {
-  chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, utimesSync, writeFileSync,
+  chownSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { factsOf } from '../../lib/agent/provenance/core-patch.ts'
+import { factsOf, NO_CHANGES } from '../../lib/agent/provenance/core-patch.ts'
 import { packagesOfLock, packagesOfNames } from '../../lib/agent/provenance/core-provenance.ts'
 import {
   changesOf as rawChangesOf, commandOf, commitOf, gpusOf, nodePackages, pythonPackages,
 } from '../../lib/agent/provenance/provenance-source.ts'
 import { PATCH_BYTES_MAX } from '../../lib/agent/limits.ts'
+import { withSources } from '../../lib/agent/provenance/sources.ts'
 
 let root = ''
 const said: string[] = []
@@ -143,8 +144,45 @@ describe('a repository', () => {
     utimesSync(join(dir, 'same.py'), 1, 1)
     await commitOf(dir, say)
     const { facts, patch } = (await changesOf(dir))!
-    expect([facts.changed, String(patch)]).toEqual([1, expect.stringContaining('+lr = 3')])
+    expect([facts.changed, String(patch)]).toEqual([2, expect.stringContaining('+++ b/sub/train.py')])
     expect(readdirSync(root).sort()).toEqual(['library', 'net'])
+  })
+
+  test.each([false, true])('an edited submodule is restored, if committed: %s', async (isCommitted) => {
+    const [dir, library] = [repository(), repository('library')]
+    git(dir, 'submodule', '--quiet', 'add', library, 'third party')
+    git(dir, 'commit', '-q', '-m', 'second')
+    mkdirSync(join(dir, 'scripts'))
+    expect((await changesOf(dir))!.facts).toEqual({ changed: 0 })
+    writeFileSync(join(dir, 'third party/train.py'), 'lr = 3\n')
+    if (isCommitted) git(join(dir, 'third party'), 'commit', '-qam', 'local')
+    const copy = join(root, 'copy')
+    git(root, 'clone', '-q', dir, copy)
+    expect((await changesOf(copy))!.facts).toEqual({ changed: 0 })
+    git(copy, 'submodule', '--quiet', 'update', '--init')
+    execFileSync('git', ['apply'], { cwd: copy, input: (await changesOf(join(dir, 'scripts')))!.patch! })
+    expect(readFileSync(join(copy, 'third party/train.py'), 'utf8')).toBe('lr = 3\n')
+  })
+
+  test.each([
+    ['true', undefined],
+    ['echo local.py >.gitignore', 'ignored by git'],
+    ['echo "*.py" >.gitignore', undefined],
+    ['echo local.py >.gitignore; mv my/local.py ../far.py; ln -s ../../far.py my/local.py', 'ignored by git'],
+    ['git init -q my; echo local.py >my/.gitignore', 'ignored by git'],
+    ['git init -q my; chown -R 4242 my', 'git cannot tell whether it is ignored'],
+    ['chmod 600 my/local.py', 'readable only by its owner'],
+    ['chmod 600 my/local.py; rm -rf .git', 'readable only by its owner'],
+    ['chmod 600 my/local.py main.py', undefined],
+    ['chmod 640 my/local.py', undefined],
+  ])('an imported file after `%s` is left out as: %s', async (command, why) => {
+    const dir = repository()
+    execFileSync('sh', ['-c', `mkdir my; echo a=1 >main.py; echo b=2 >my/local.py; ${command}`], { cwd: dir })
+    const script = join(dir, 'main.py')
+    const changes = await withSources(NO_CHANGES, dir, [script, join(dir, 'my/local.py')], { script })
+    const { facts, patch } = factsOf(changes)
+    expect([facts.leftOut?.[0]?.why, patch!.includes('a=1'), patch!.includes('b=2')])
+      .toEqual([why, true, !why])
   })
 
   test('with a filter that cannot be turned off has no patch', async () => {

@@ -70,6 +70,31 @@ describe('what made a run', () => {
     expect(place.audit()).toMatchObject({ balanced: true, complete: true })
   })
 
+  it.each([[['run', '--']], [[]]])('has the commit of a checkout before exec: %j', async (wrap) => {
+    place = new Place()
+    const dir = repository('net', 'import rankzero; rankzero.init().log({"loss": 1})')
+    git(dir, 'checkout', '-qb', 'other')
+    git(dir, 'commit', '-qm', 'second', '--allow-empty')
+    const line = 'sleep 1.1 && git checkout -q main && exec "$0" train.py'
+    await place.run([...wrap, '/bin/sh', '-c', line, PYTHON], envOf(place), dir)
+    await until('the end', 60_000, () => place.picture()?.state === 'ended')
+    expect(place.status().provenance).toMatchObject({ commit: git(dir, 'rev-parse', 'main'), changed: 0 })
+  })
+
+  it('restores a package that ran with python -m, without a repository', async () => {
+    place = new Place()
+    const copy = join(place.root, 'copy')
+    for (const folder of ['copy', 'net', 'net/cli']) mkdirSync(join(place.root, folder))
+    script(place, '', 'net/__init__.py')
+    script(place, 'WIDTH = 7', 'sizes.py')
+    script(place, 'import rankzero, sizes; rankzero.init(); print(sizes.WIDTH)', 'net/cli/train.py')
+    const command = [PYTHON, '-m', 'net.cli.train']
+    await place.run(['run', '--', ...command], envOf(place))
+    const { provenance, dir } = place.status()
+    git(copy, 'apply', join(dir, provenance!.patch!))
+    expect(await place.run(command, envOf(place), copy)).toMatchObject({ code: 0, stdout: '7\n' })
+  })
+
   it('is enough to restore the code in an empty directory, with the same results', async () => {
     place = new Place()
     const dir = repository('net', IMPORTING)

@@ -8,13 +8,14 @@
  * back is bounded, whatever the size of repository or diff.
  */
 import { arch, release, type } from 'node:os'
+import { procPath, WITHIN } from '../../base/platform.ts'
 import { ask, parseJson } from '../../base/subprocess.ts'
 import { GPU_QUERY_MS, PATCH_BYTES_MAX, PROVENANCE_MS } from '../limits.ts'
 import { commandLine } from '../../record/command-line.ts'
 import type { MadeBy } from '../../record/provenance.ts'
 import { secretsOf } from '../../record/secret-names.ts'
 import { withoutSecrets, wordsWithoutSecrets } from '../../record/secrets.ts'
-import { changesIn, fitted, type Changes } from './core-patch.ts'
+import { type Changes, changesIn, fitted, NO_CHANGES } from './core-patch.ts'
 import { packagesOfLock, packagesOfNames } from './core-provenance.ts'
 
 /** Seconds until a program that we left ends itself. */
@@ -26,9 +27,8 @@ const WORD_CHARS_MAX = 1000
 /** More than the diff of the largest file that git treats as text. */
 export const OUTPUT_BYTES_MAX = 16 * PATCH_BYTES_MAX
 
-/** $1: seconds. Not each system has `timeout`; `ask` leaves the rest behind. */
-export const BOUNDED = 'export LC_ALL=C; run="nice -n 19";'
-  + ' command -v timeout >/dev/null && run="$run timeout $1"; shift; '
+/** $1: seconds. At the lowest priority, a job that uses every core would end before git has answered. */
+export const BOUNDED = `${WITHIN}export LC_ALL=C; run="within $1 nice -n 10"; shift; `
 
 /** A variable of a hook that started us would lead to another repository. */
 export const GIT = 'cd -- "$1" 2>/dev/null && command -v git >/dev/null || exit 9;'
@@ -36,7 +36,7 @@ export const GIT = 'cd -- "$1" 2>/dev/null && command -v git >/dev/null || exit 
   + ' GIT_ALTERNATE_OBJECT_DIRECTORIES GIT_CONFIG GIT_CONFIG_PARAMETERS GIT_CONFIG_COUNT;'
   + ' export GIT_OPTIONAL_LOCKS=0 GIT_TERMINAL_PROMPT=0 GIT_NO_LAZY_FETCH=1 GIT_ALLOW_PROTOCOL=none;'
   + ' g() { $run git --no-optional-locks --no-pager -c core.fsmonitor=false -c core.quotePath=false'
-  + ' -c core.bigFileThreshold=4m -c core.hooksPath=/dev/null "$@" </dev/null; }; '
+  + ' -c core.bigFileThreshold=4m -c core.hooksPath=/dev/null "$@"; }; '
 
 /**
  * Sets "$@" to options that turn off every filter and configured hook. They have names of the repository's
@@ -57,19 +57,25 @@ const COMMIT = BOUNDED + GIT
   + ' && g symbolic-ref -q --short HEAD || echo;'
   + ' name=$(g remote | head -n 1); g config --get remote.origin.url || g config --get "remote.$name.url"'
 
+/** Lines: the way up to the root, one for each submodule of $base, and a zero byte. */
+const SUBMODULES = ' g rev-parse --show-cdup; g ls-tree -r -d -z --full-tree "${base:-HEAD}" | tr "\\0" "\\n"'
+  + ' | grep -a "^160000 "; printf "\\0";'
+
 /**
  * Which files git does not know, beside the program; then the list of changed ones, and their patch. `git
  * diff` renews the index whatever it is told, so it gets a copy, of the same age: that tells which files are
- * newer. Git is kept out of the working trees of submodules, which have configurations of their own.
+ * newer. Git is kept out of the working trees of submodules, which have configurations of their own. For a
+ * submodule, $3 is the commit that its parent has recorded, and $4 its path.
  */
 const CHANGES = BOUNDED + GIT
-  + `exec 2>/dev/null;${BASE}${WITHOUT_DRIVERS}`
+  + `exec 2>/dev/null;${BASE} base=\${3:-$base}; below=$4; [ -z "$4" ] || [ -e .git ] || exit 7;`
+  + `${SUBMODULES}${WITHOUT_DRIVERS}`
   + ' index=$(g rev-parse --git-path index) && copy=$(mktemp -d) || exit 9;'
   + ' trap \'rm -rf "$copy"\' EXIT; cp -p "$index" "$copy/index"; export GIT_INDEX_FILE="$copy/index";'
   + ' g ls-files --others --exclude-standard --directory --no-empty-directory | head -n 100;'
   + ' echo; { g "$@" diff "${base:-HEAD}" --patch-with-raw --no-renames --full-index --no-color'
   + ' --no-ext-diff --no-textconv --ignore-submodules=dirty --submodule=short'
-  + ' --src-prefix=a/ --dst-prefix=b/ --no-relative; printf "\\n%%%s" $?; }'
+  + ' --src-prefix="a/$below" --dst-prefix="b/$below" --no-relative; printf "\\n%%%s" $?; }'
   + ` | head -c ${OUTPUT_BYTES_MAX} | base64`
 
 export const sh = (script: string, ...words: string[]): string[] =>
@@ -96,13 +102,33 @@ export async function commitOf(
 
 /** What differs from that commit, as far as it may be kept. */
 export async function changesOf(directory: string, since?: number): Promise<Changes | null> {
-  const answer = await ask(sh(CHANGES, directory, secondsOf(since)), PROVENANCE_MS)
+  const changes = await changesBelow(directory, secondsOf(since), '', '')
+  return changes && fitted(changes, secretsOf(process.env))
+}
+
+async function changesBelow(
+  directory: string, since: string, base: string, below: string,
+): Promise<Changes | null> {
+  const answer = await ask(sh(CHANGES, directory, since, base, below), PROVENANCE_MS)
+  // A submodule that was never checked out.
+  if (answer?.status === 7) return { ...NO_CHANGES, changed: 0 }
   if (answer === null || answer.status === 9) return null
-  const at = answer.stdout.startsWith('\n') ? 0 : answer.stdout.indexOf('\n\n') + 1
+  const [tree = '', stdout = ''] = answer.stdout.split('\0')
+  const at = stdout.startsWith('\n') ? 0 : stdout.indexOf('\n\n') + 1
   // Of folders only that of the program counts: others hold data and results.
-  const untracked = answer.stdout.slice(0, at).split('\n').filter((name) => /^\.\/$|[^/]$/.test(name))
-  const changes = changesIn(Buffer.from(answer.stdout.slice(at), 'base64'))
-  return fitted({ ...changes, untracked }, secretsOf(process.env))
+  const untracked = stdout.slice(0, at).split('\n').filter((name) => /^\.\/$|[^/]$/.test(name))
+  const own = { ...changesIn(Buffer.from(stdout.slice(at), 'base64')), untracked }
+  const [up = ''] = tree.split('\n', 1)
+  const submodules = [...tree.matchAll(/^160000 commit (\w+)\t(.+)$/gm)].map(
+    async ([, commit = '', path = '']): Promise<Changes> => {
+      const found = await changesBelow(`${directory}/${up}${path}`, '', commit, `${below}${path}/`)
+      if (found !== null && found.changed !== null) return found
+      return { ...NO_CHANGES, leftOut: [{ path: below + path, why: 'git cannot compare this submodule' }] }
+    })
+  return (await Promise.all(submodules)).reduce((all, { changed, parts, leftOut }) => ({
+    untracked, changed: all.changed === null ? null : all.changed + (changed ?? 0),
+    parts: [...all.parts, ...parts], leftOut: [...all.leftOut, ...leftOut],
+  }), own)
 }
 
 /** What `import` would find: names and versions, from directories of a search path. */
@@ -126,7 +152,7 @@ export async function nodePackages(directory: string): Promise<MadeBy | null> {
 
 /** How a process was started, as the kernel has it. It may wait for a process that waits for a disk. */
 export async function commandOf(pid: number): Promise<MadeBy | null> {
-  const answer = await ask(['head', '-c', COMMAND_BYTES_MAX, `/proc/${pid}/cmdline`], PROVENANCE_MS)
+  const answer = await ask(['head', '-c', COMMAND_BYTES_MAX, procPath(`${pid}/cmdline`)], PROVENANCE_MS)
   const words = (answer?.stdout ?? '').replace(/\0$/, '').split('\0')
   if (words[0] === '') return null
   // Some launchers tell each rank its number so, and the command is the same all the same.

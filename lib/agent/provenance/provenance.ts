@@ -153,7 +153,8 @@ export class Provenance {
     this.#ask(instance, 'gpus', async () => plain(await gpusOf()), false)
   }
 
-  #lookAtCode(feed: Feed, { directory, script, sources = [], since }: Runtime): void {
+  #lookAtCode(feed: Feed, runtime: Runtime): void {
+    const { directory, script, sources = [], loadedAt: since = runtime.since } = runtime
     const place = script ?? directory
     if (place === undefined) return
     const say = (line: string): void => this.#options.notes.once(line)
@@ -166,7 +167,7 @@ export class Provenance {
     const add = (fresh: readonly string[]): void => {
       for (const path of fresh) known.add(path)
       const [before, what] = [changes, createHash('sha256').update([...known].join('\n')).digest('hex')]
-      const after = changes = once(what, async () => withSources(await before, await home, fresh, since))
+      const after = changes = once(what, async () => withSources(await before, await home, fresh, runtime))
       this.#tell(feed.instance, once(`facts ${what}`, async () => factsOf(await after)))
     }
     add(sources)

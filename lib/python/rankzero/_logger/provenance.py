@@ -8,9 +8,9 @@ import os
 import sys
 import time
 from contextlib import suppress
-from typing import Any, Dict, List, Mapping, Optional, Set
+from typing import Any, Dict, List, Mapping, Optional, Set, Tuple
 
-from .._base.process import proc_start
+from .._base.process import HAS_PROC, proc_start
 from .._base.texts import as_utf8
 
 OFF = ("0", "false", "no", "off")
@@ -22,15 +22,23 @@ OURS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 NOT_SOURCES = (os.path.dirname(getattr(os, "__file__", OURS)) + os.sep, OURS + os.sep)
 
 
-def _started_at() -> int:
-    now = time.time()
+def _start_times() -> Tuple[int, int]:
+    """The earliest and the latest time (ms) at which Python may have started.
+
+    A process keeps its start time across `exec`, so that may be the time of a shell that has since checked
+    out another commit. The wheel's .pth file and the sitecustomize of `rankzero run` note the exact time.
+    """
+    exact = getattr(sys, "_rankzero_started", None)
+    if exact is not None:
+        return int(exact * 1000), int(exact * 1000)
+    earliest = latest = time.time()
     with suppress(AttributeError, OSError, ValueError):
-        ticks = proc_start(os.getpid())
-        now -= ticks and max(0.0, time.clock_gettime(time.CLOCK_BOOTTIME) - ticks / os.sysconf("SC_CLK_TCK"))
-    return int(now * 1000)
+        ticks = HAS_PROC and proc_start(os.getpid())
+        earliest -= ticks and time.clock_gettime(time.CLOCK_BOOTTIME) - ticks / os.sysconf("SC_CLK_TCK")
+    return int(min(earliest, latest) * 1000), int(latest * 1000)
 
 
-STARTED_AT = _started_at()
+STARTED_AT, LOADED_AT = _start_times()
 """A forked child keeps it, since it runs the code that its parent has loaded."""
 
 
@@ -44,6 +52,12 @@ def runtime(env: Mapping[str, str]) -> Dict[str, Any]:
         found["directory"] = as_utf8(os.getcwd())
     script = _source_of("__main__", sys.modules.get("__main__"))
     found.update({"since": STARTED_AT, "sources": Imports().take()}, **({"script": script} if script else {}))
+    # A notebook runs what is checked out now, however long ago its kernel started.
+    is_interactive = script is None and ("ipykernel" in sys.modules or hasattr(sys, "ps1"))
+    found["loadedAt"] = int(time.time() * 1000) if is_interactive else LOADED_AT
+    spec = getattr(sys.modules.get("__main__"), "__spec__", None)
+    if script and spec is not None:
+        found["depth"] = str(getattr(spec, "name", "")).count(".")
     return {"runtime": found}
 
 
