@@ -28,7 +28,7 @@ export type ParquetColumn = { name: string } &
     /** Nullable with `present`, and `repeats` then has only those rows. `hasBounds`: with statistics. */
     | { type: 'string'; repeats: readonly Repeat<string>[]; present?: Present; hasBounds?: boolean }
     /** INT32, for values that seldom repeat. Nullable in the same way. */
-    | { type: 'deltas'; values: Int32Array; present?: Present }
+    | { type: 'plain32'; values: Int32Array; present?: Present }
     | { type: 'boolean'; values: Uint8Array }
   )
 
@@ -47,14 +47,20 @@ interface Page {
 
 export class ParquetBuilder {
   readonly #out: ByteWriter
+  readonly #isPortable: boolean
   readonly #groups: RowGroup[] = []
   /** Of the current row group. */
   #rows: number
   #schema: SchemaElement[] = []
   #chunks: ColumnChunk[] = []
 
-  /** `bytesHint` avoids copies while the file grows. */
-  constructor(rows: number, bytesHint = 1024) {
+  /**
+   * @param bytesHint Avoids copies while the file grows.
+   * @param isPortable Use plain integers and version 1 pages. fastparquet reads deltas as zeros, without an
+   *   error, and fails on nulls in version 2 pages.
+   */
+  constructor(rows: number, bytesHint = 1024, isPortable = false) {
+    this.#isPortable = isPortable
     this.#rows = rows
     this.#out = new ByteWriter(bytesHint)
     this.#out.appendUint32(MAGIC)
@@ -87,8 +93,8 @@ export class ParquetBuilder {
       this.#addDictionary(column, levels)
       return null
     }
-    if (column.type === 'deltas' || column.type === 'boolean') {
-      const page = column.type === 'deltas' ? deltaPage(column.values) : bitPage(column.values)
+    if (column.type === 'plain32' || column.type === 'boolean') {
+      const page = column.type === 'plain32' ? int32Page(column.values) : bitPage(column.values)
       const start = this.#out.offset
       this.#addPage(page, levels, this.#rows - column.values.length)
       this.#addChunk(column.name, page, start, start, levels !== null)
@@ -97,7 +103,7 @@ export class ParquetBuilder {
     const { name, values } = column
     const start = this.#out.offset
     const { coding, ...plain } =
-      column.type === 'integer' ? integerPage(values) : floatPage(values, column.type)
+      column.type === 'integer' ? integerPage(values, this.#isPortable) : floatPage(values, column.type)
     const page = 'gzip' in column ? compressed(plain) : plain
     this.#addPage(page, levels, this.#rows - values.length)
     const { meta_data: meta } = this.#addChunk(name, page, start, start, levels !== null)
@@ -149,13 +155,16 @@ export class ParquetBuilder {
       }
       return [places.get(value)!, rows]
     })
+    // fastparquet takes an empty page for the rest of the column.
+    const isPadded = this.#isPortable && places.size === 0
+    if (isPadded) dictionary.appendInt32(0)
     const out = this.#out
     const start = out.offset
     writePageHeader(out, {
       type: 'DICTIONARY_PAGE',
       uncompressed_page_size: dictionary.offset,
       compressed_page_size: dictionary.offset,
-      dictionary_page_header: { num_values: places.size, encoding: 'PLAIN' },
+      dictionary_page_header: { num_values: isPadded ? 1 : places.size, encoding: 'PLAIN' },
     })
     out.appendBytes(dictionary.getBytes())
     const dataStart = out.offset
@@ -170,6 +179,7 @@ export class ParquetBuilder {
   }
 
   #addPage({ encoding, data, plainBytes }: Page, levels: Uint8Array | null, nulls: number): void {
+    if (this.#isPortable) return this.#addOldPage(encoding, data, levels)
     const size = (levels?.length ?? 0) + data.length
     writePageHeader(this.#out, {
       type: 'DATA_PAGE_V2',
@@ -186,6 +196,26 @@ export class ParquetBuilder {
       },
     })
     if (levels !== null) this.#out.appendBytes(levels)
+    this.#out.appendBytes(data)
+  }
+
+  #addOldPage(encoding: Encoding, data: Uint8Array, levels: Uint8Array | null): void {
+    const size = (levels === null ? 0 : 4 + levels.length) + data.length
+    writePageHeader(this.#out, {
+      type: 'DATA_PAGE',
+      uncompressed_page_size: size,
+      compressed_page_size: size,
+      data_page_header: {
+        num_values: this.#rows,
+        encoding,
+        definition_level_encoding: 'RLE',
+        repetition_level_encoding: 'RLE',
+      },
+    })
+    if (levels !== null) {
+      this.#out.appendUint32(levels.length)
+      this.#out.appendBytes(levels)
+    }
     this.#out.appendBytes(data)
   }
 
@@ -274,11 +304,7 @@ const compressed = (page: Page): Page => ({
   plainBytes: page.data.length,
 })
 
-function deltaPage(values: Int32Array): Page {
-  const page = new ByteWriter()
-  deltaBinaryPack(page, values, 'INT32')
-  return { type: 'INT32', encoding: 'DELTA_BINARY_PACKED', data: page.getBytes() }
-}
+const int32Page = (values: Int32Array): Page => ({ type: 'INT32', encoding: 'PLAIN', data: bytesOf(values) })
 
 function bitPage(flags: Uint8Array): Page {
   const data = new Uint8Array(Math.ceil(flags.length / 8))
@@ -286,10 +312,10 @@ function bitPage(flags: Uint8Array): Page {
   return { type: 'BOOLEAN', encoding: 'PLAIN', data }
 }
 
-function integerPage(values: Float64Array): Page & { coding: Coding } {
+function integerPage(values: Float64Array, isPlain = false): Page & { coding: Coding } {
   const first = values[0] ?? 0
   const distances = new Int32Array(values.length)
-  let isNarrow = values.length > 0
+  let isNarrow = values.length > 0 && !isPlain
   for (let i = 0; i < values.length; i++) {
     const value = values[i]!
     if (!Number.isSafeInteger(value) || Object.is(value, -0)) return floatPage(values, 'double')

@@ -26,12 +26,17 @@ test.each(['rows', 'points'])('%s are the data frame that rankzero.read() gives'
   }
   run(process.execPath, CLI, 'export', ...options)
   expect(run(VENV_PYTHON, '-c', `
-import pandas, polars, rankzero
+import pandas, polars, rankzero, warnings
+warnings.filterwarnings("ignore", ".*fastparquet")
 table = rankzero.read().${what}()
 read = polars.read_parquet("it.parquet")
 assert read.equals(table.to_polars()), read
 frame = pandas.read_parquet("it.parquet")
 for name in ("metric", "step", "value"):
     pandas.testing.assert_series_equal(frame[name], table.to_pandas()[name])
+other = pandas.read_parquet("it.parquet", engine="fastparquet")
+cells = lambda column: [None if pandas.isna(cell) else cell for cell in column]
+for name in frame:
+    assert cells(other[name]) == cells(frame[name]), (other[name], frame[name])
 print(len(read))`)).toBe(`${what === 'rows' ? 6 : 9}\n`)
 })

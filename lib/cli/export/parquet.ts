@@ -18,7 +18,7 @@ const REQUIRED = new Set([
 ])
 
 export class ParquetFile {
-  private readonly file = new ParquetBuilder(0)
+  private readonly file = new ParquetBuilder(0, undefined, true)
 
   /** What there is to be written. */
   add(table: Table): Uint8Array {
@@ -54,7 +54,7 @@ function columnOf(column: Column): ParquetColumn {
   }
   const present = presentIn(column)
   return column.type === 'i32'
-    ? { name, type: 'deltas', values: withoutNulls(column.data, present), present: optional(present) }
+    ? { name, type: 'plain32', values: withoutNulls(column.data, present), present: optional(present) }
     : { name, type: 'double', values: withoutNulls(column.data, present), present }
 }
 
