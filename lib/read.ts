@@ -4,10 +4,10 @@
  */
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { readStatus } from './backend/local.ts'
 import { refuseWindows } from './base/platform.ts'
 import { hasLedger } from './ledger/bucket-head.ts'
 import { dirToRead } from './base/bucket-dir.ts'
+import { readStatus } from './ledger/run-directory.ts'
 import { refreshRun, sourceOfRun } from './ledger/source.ts'
 import { callerProject } from './reader/artifacts/open.ts'
 import { Artifacts } from './reader/artifacts/reader.ts'

@@ -20,8 +20,8 @@ const README_CODE_BEFORE = 40
 const ORDER = [
   'base', 'rank', 'record', 'diagnosis', 'http', 'config', 'journal', 'daemon', 'ledger', 's3', 'artifact',
   'logger', 'wire', 'lock', 'transport', 'agent', 'backend', 'session', 'state', 'derived', 'query',
-  'delivery', 'fork', 'indexer', 'bucket', 'aggregator', 'launch', 'reader', 'read.ts', 'relay', 'importer',
-  'ui', 'cli', 'index.ts',
+  'delivery', 'fork', 'indexer', 'bucket', 'aggregator', 'reader', 'read.ts', 'importer', 'ui', 'launch',
+  'relay', 'cli', 'index.ts',
 ]
 /** The only rooms that may name a library; every library that lib/ uses is here. */
 const LIBRARIES: Record<string, string[]> = {

@@ -1,10 +1,10 @@
 /** Repairs a run directory that was deleted or moved while its aggregator had the ledger open. */
 import { existsSync, mkdirSync, renameSync, rmSync, statSync, symlinkSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { createRunDirectory } from '../backend/local.ts'
 import { errnoOf } from '../base/errors.ts'
 import { procLink, procNames } from '../base/platform.ts'
 import { copyOpenLedger, openLedger } from '../ledger/index.ts'
+import { createRunDirectory } from '../ledger/run-directory.ts'
 import { ledgerPath } from '../ledger/run-paths.ts'
 import { deletedText } from '../query/status/gaps.ts'
 import { DISPLACED_MS } from './limits.ts'

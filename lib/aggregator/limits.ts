@@ -82,3 +82,5 @@ export const TABLES_MS = 5000
 export const CACHE_TRIM_MS = 60_000
 /** A message names so many of the files that are not uploaded. */
 export const UPLOADS_NAMED_MAX = 8
+/** An aggregator paints every second: a picture younger than this (ms) is of one that was just there. */
+export const PICTURE_FRESH_MS = 4 * HEALTH_INTERVAL_MS

@@ -4,13 +4,14 @@
  * of the aggregator that it replaces.
  */
 import { readChosen, writeChosen, type Backend } from '../backend/index.ts'
-import { localBackend, readStatus } from '../backend/local.ts'
+import { localBackend } from '../backend/local.ts'
 import { openBackends } from '../backend/open.ts'
 import { monotonicMs } from '../base/clock.ts'
 import { openDerived } from '../derived/index.ts'
 import { restoreState } from '../derived/snapshots.ts'
 import { whenFetched } from '../ledger/fetcher.ts'
 import type { Ledger } from '../ledger/index.ts'
+import { readStatus } from '../ledger/run-directory.ts'
 import { OPEN_ROWS_BYTES_MAX } from '../state/limits.ts'
 import { REPLAY_CLOCK_ENTRIES, REPLAY_REPORT_MS, REPLAY_SLICE_MS } from './limits.ts'
 import { acquireKey, type KeyHold } from '../lock/index.ts'

@@ -6,12 +6,12 @@ import type { BackendSettings } from '../config/settings.ts'
 import type { Gate } from '../http/gate.ts'
 import { HttpClient, type Connect } from '../http/index.ts'
 import { openRequestLog, type RequestLog } from '../http/request-log.ts'
+import { readStatus } from '../ledger/run-directory.ts'
 import { blockedBackend, checkSettingsOf, deferredPlace, isDeferred, withDeferred } from './blocked.ts'
 import type { Driver, PlacedRun, Tools } from './driver.ts'
 import {
   backendSettings, isOfEntries, isOfEvents, keysOf, loadDrivers, takesFilesOnly, type Chosen, type Drivers,
 } from './index.ts'
-import { readStatus } from './local.ts'
 import type { Backend, BackendCheck, BackendPlace } from './port.ts'
 
 /** What a backend works with, in this process only. */

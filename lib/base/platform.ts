@@ -4,6 +4,7 @@
  */
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs'
+import { hostname } from 'node:os'
 import { errnoOf, RankzeroError } from './errors.ts'
 import { PS_MS } from './limits.ts'
 import { parseProcStat, parsePs, PS_FIELDS, type ListedProcess, type ProcStat } from './proc-stat.ts'
@@ -73,6 +74,14 @@ export function isRunning(pid: number, start: number): boolean {
   const stat = statOf(pid)
   return stat !== null && !'ZX'.includes(stat.state) && (start === 0 || stat.start === start)
 }
+
+/** `isRunning` for a process that may be another user's, which /proc hides if mounted with `hidepid`. */
+export const isAlive = (pid: number, start = 0): boolean =>
+  isRunning(pid, start) || (HAS_PROC && statOf(pid) === null && pidExists(pid))
+
+/** Null if it is on another host. */
+export const processAlive = (one: { host: string; pid: number; procStart?: number }): boolean | null =>
+  one.host === hostname() ? isAlive(one.pid, one.procStart) : null
 
 /** Empty without /proc: `ps` does not show where an argument ends, so secrets could not be redacted. */
 export const argvOf = (pid: number): string[] => procFile(`${pid}/cmdline`).split('\0').slice(0, -1)

@@ -1,8 +1,8 @@
 /** Changes to a run in a bucket that need no aggregator. */
 import { basename, dirname } from 'node:path'
-import { readStatus } from '../backend/local.ts'
 import { RankzeroError } from '../base/errors.ts'
 import type { Head } from '../ledger/bucket-head.ts'
+import { readStatus } from '../ledger/run-directory.ts'
 import { trimCache } from './cache.ts'
 import { isLive, hostOf, readHead, replaceHead, type StoredHead } from './heads.ts'
 import { WRITE_TRIES } from './limits.ts'

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
 import { cachePath, lastOf, type Head, type Unpacked } from '../ledger/bucket-head.ts'
-import { readJson, writeJson } from '../lock/meeting.ts'
+import { readJson, writeJson } from '../ledger/json-file.ts'
 
 export interface Own {
   /** See `Head`. */

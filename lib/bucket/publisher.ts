@@ -3,7 +3,6 @@
  * writer that was replaced cannot overwrite a file of its successor.
  */
 import { join } from 'node:path'
-import { stampOf } from '../backend/local.ts'
 import { isBucketRun } from '../base/bucket-dir.ts'
 import { parseJson } from '../base/subprocess.ts'
 import type { FileIndex, StoredFile } from '../derived/bucket-files.ts'
@@ -12,6 +11,7 @@ import { encodeManifest, MANIFEST_FILE, readManifest, type Manifest } from '../d
 import { encodeRunTable } from '../indexer/run-table.ts'
 import { BUCKET_FORMAT, unpack, type Head } from '../ledger/bucket-head.ts'
 import { whenFetched } from '../ledger/fetcher.ts'
+import { stampOf } from '../ledger/run-directory.ts'
 import { editsOf, withEdits } from '../query/edits.ts'
 import { S3_OBJECTS_AT_ONCE } from '../s3/limits.ts'
 import { mapParallel } from '../s3/parallel.ts'

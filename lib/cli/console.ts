@@ -1,9 +1,9 @@
 import type { Command } from 'commander'
 import { sleep } from '../base/clock.ts'
 import { RankzeroError } from '../base/errors.ts'
-import { blockLine, shownBlock, type Block } from '../launch/core-collapse.ts'
+import { blockLine, shownBlock, type Block } from '../query/streams/core-collapse.ts'
 import { count, progress, type Progress } from '../base/terminal.ts'
-import { CONSOLE_FOLLOW_HOLD_MS, CONSOLE_POLL_MS, CONSOLE_TEXT_WINDOW_MS } from '../launch/limits.ts'
+import { CONSOLE_FOLLOW_HOLD_MS, CONSOLE_POLL_MS, CONSOLE_TEXT_WINDOW_MS } from '../reader/limits.ts'
 import { Lines, uncoloured } from '../record/lines.ts'
 import { command, dirOf, type Shared } from './define.ts'
 import { lookAt } from '../reader/live-status.ts'
@@ -68,7 +68,7 @@ interface Wanted {
 
 async function show(found: FoundRun, wanted: Wanted, shown: Progress | null): Promise<void> {
   const { follow, json, rank, role } = wanted
-  const { ConsoleReader } = await import('../launch/console-reader.ts')
+  const { ConsoleReader } = await import('../reader/console-reader.ts')
   const sink = streamSink(process.stdout)
   const reader = new ConsoleReader(found.dir, follow)
   const [viewer, patience] = [new Viewer(found), new Patience()]

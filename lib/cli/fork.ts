@@ -1,9 +1,9 @@
 /** Finds and completes the parent of a fork before training starts: for `rankzero run`, and for init(). */
 import type { Command } from 'commander'
-import { readEndpoint, readStatus } from '../backend/local.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { findSetting, type Sources } from '../config/find.ts'
 import { ownCli } from '../daemon/spawn.ts'
+import { readEndpoint, readStatus } from '../ledger/run-directory.ts'
 import { lockDirsOf } from '../lock/meeting.ts'
 import { findRun, listRuns, newestByKey, parentOf, type FoundRun } from '../reader/find-run.ts'
 import { parseState, type RunState } from '../record/run-state.ts'

@@ -1,9 +1,9 @@
 /** A hidden command that the clients call after they have loaded a state without a step. */
 import type { Command } from 'commander'
-import { readStatus } from '../backend/local.ts'
 import { present } from '../base/assert.ts'
 import { monotonicMs, sleep } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
+import { readStatus } from '../ledger/run-directory.ts'
 import { openToRead } from '../query/index.ts'
 import { nextStepAt, type NextStep } from '../query/next-step.ts'
 import { restoreReadState } from '../query/restore.ts'

@@ -1,9 +1,10 @@
 /** Recognizes sources that were imported before, by the `import.json` of their runs. */
 import { join } from 'node:path'
+import { readJson } from '../ledger/json-file.ts'
 import { ledgerPath } from '../ledger/run-paths.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { isHeld, openLedger } from '../ledger/index.ts'
-import { fencePath, readJson } from '../lock/meeting.ts'
+import { fencePath } from '../lock/meeting.ts'
 import { listRuns, type FoundRun } from '../reader/find-run.ts'
 import { Report } from './core-report.ts'
 import { findAgain } from './find.ts'

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { extname } from 'node:path'
 import { keep } from '../artifact/index.ts'
-import { inodeOf } from '../backend/local.ts'
+import { inodeOf } from '../ledger/run-directory.ts'
 import { ledgerPath } from '../ledger/run-paths.ts'
 import { RECORD_BYTES_MAX } from '../journal/limits.ts'
 import { openLedger, type EntryDraft, type Ledger } from '../ledger/index.ts'

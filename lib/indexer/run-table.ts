@@ -1,8 +1,8 @@
 /** Writes run.parquet: one row about a run, for joins with its rows in SQL. */
 import { existsSync, readFileSync, statSync } from 'node:fs'
-import { readStatus } from '../backend/local.ts'
 import { replaceFile } from '../base/temporary.ts'
 import { ParquetBuilder } from '../derived/parquet.ts'
+import { readStatus } from '../ledger/run-directory.ts'
 import { ledgerPath, runTablePath } from '../ledger/run-paths.ts'
 import { readEdits, withEdits } from '../query/edits.ts'
 import type { RunStatus } from '../record/run-status.ts'

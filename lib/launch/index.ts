@@ -31,7 +31,6 @@ import { whyNotRunnable } from './runnable.ts'
 import { isInitProcess, listen, type Heard } from './signals.ts'
 
 export type { SuperviseOptions } from './job.ts'
-export { isAlive } from './processes.ts'
 export { count, plural, progress, say } from '../base/terminal.ts'
 
 /** Runs COMMAND under a session; its exit status. @throws RankzeroError only before COMMAND starts. */

@@ -1,5 +1,5 @@
 /** Limits, timeouts and defaults of lib/launch. */
-import { HEALTH_INTERVAL_MS, REPLAY_REPORT_MS } from '../aggregator/limits.ts'
+import { REPLAY_REPORT_MS } from '../aggregator/limits.ts'
 
 const KiB = 1024
 const MiB = 1024 * 1024
@@ -57,22 +57,9 @@ export const CONSOLE_RETRY_MS_MAX = 20
 export const CONSOLE_QUIET_MS = 100
 /** … or at most this long (ms), since processes that workers left behind may keep writing. */
 export const CONSOLE_DRAIN_MS = 2000
-/** `console` collapses texts that ranks said within this time (ms), by their corrected clocks. */
-export const CONSOLE_TEXT_WINDOW_MS = 10_000
-/** `console --follow`: looks for more this often (ms); text this young (ms) may not have come in order. */
-export const CONSOLE_POLL_MS = 250
-export const CONSOLE_FOLLOW_LAG_MS = 1000
-/** … and a line waits this long (ms) for other ranks, whose agents bring it in rounds. */
-export const CONSOLE_FOLLOW_HOLD_MS = 1000
-/** Texts that `console` sorts in memory (characters); of a longer run, the older half goes out first. */
-export const CONSOLE_SORT_CHARS_MAX = 16 * MiB
-/** … where each costs as much as so many characters, however short it is. */
-export const CONSOLE_ITEM_CHARS = 256
 /** An unfinished line that is longer (bytes) is redacted and written to its rank's log in pieces. */
 export const CONSOLE_REDACTED_LINE_BYTES_MAX = 65_536
 /** A replay counts as running for this long (ms) after its progress was seen to change. */
 export const REPLAY_FRESH_MS = 4 * REPLAY_REPORT_MS
 /** Where stderr is not a terminal, progress is first printed after this long (ms), then at this interval. */
 export const [REPLAY_LOG_AFTER_MS, REPLAY_LOG_INTERVAL_MS] = [2000, 15_000] as const
-/** An aggregator paints every second: a picture younger than this (ms) is of one that was just there. */
-export const PICTURE_FRESH_MS = 4 * HEALTH_INTERVAL_MS

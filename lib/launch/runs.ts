@@ -6,12 +6,12 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { monotonicMs, wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
+import { isAlive } from '../base/platform.ts'
 import { readJobRuns } from '../journal/job-runs.ts'
 import { JOB_RUNS_LOOK_MS } from './limits.ts'
 import type { SupervisorEvent } from '../record/index.ts'
 import { isDiverted, runsOf, type RunOfJob } from './core-runs.ts'
 import type { EventLog } from './events.ts'
-import { isAlive } from './processes.ts'
 import { say } from '../base/terminal.ts'
 
 export interface RunsOptions {

@@ -13,6 +13,6 @@ export { elect, headLockName, isElected, type Election } from './election.ts'
 export { acquireKey, collision, type Holder, type KeyHold, type KeyRequest } from './key.ts'
 export type { Etcd, LockServersOptions } from './etcd.ts'
 export {
-  fencePath, meetingPath, meetingSecretPath, readBegun, readJson, readMeeting, readShared, removeMeeting,
-  removeShared, sharedPath, writeBegun, writeJson, writeMeeting, writeMoved, writeShared, type Begun,
+  fencePath, meetingPath, meetingSecretPath, readBegun, readMeeting, readShared, removeMeeting,
+  removeShared, sharedPath, writeBegun, writeMeeting, writeMoved, writeShared, type Begun,
 } from './meeting.ts'

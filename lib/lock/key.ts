@@ -4,6 +4,7 @@ import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { monotonicMs, sleep, wallMs } from '../base/clock.ts'
 import { RankzeroError } from '../base/errors.ts'
+import { readJson, writeJson } from '../ledger/json-file.ts'
 import { tryLock, type LockDb } from '../ledger/lockdb.ts'
 import { JOIN_TIMEOUT_MS } from '../base/limits.ts'
 import { HOLDER_BEAT_MS, KEY_FREE_MS, LOCK_POLL_MS } from './limits.ts'
@@ -11,7 +12,6 @@ import { makeLockDir } from './election.ts'
 import type { Etcd } from './etcd.ts'
 import type { Holder } from './holder.ts'
 import { Lease } from './lease.ts'
-import { readJson, writeJson } from './meeting.ts'
 
 export type { Holder }
 

@@ -2,13 +2,11 @@ import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { makeShared } from '../artifact/sharing.ts'
 import type { Found } from '../config/types.ts'
-import { readOwn, readPlain } from '../base/files.ts'
-import { makeDirectory, syncDirectory } from '../ledger/durable.ts'
+import { readOwn } from '../base/files.ts'
+import { makeDirectory } from '../ledger/durable.ts'
 import { usualLockDirs } from '../base/home.ts'
-import { JSON_FILE_BYTES_MAX } from '../base/limits.ts'
-import { crc32 } from '../base/crc32.ts'
+import { readJson, writeJson } from '../ledger/json-file.ts'
 import type { Endpoint } from '../record/run-status.ts'
-import { replaceFile } from '../base/temporary.ts'
 
 /** Where the locks may be, of the setting `lockDir`; place.ts finds out which it is. */
 export const lockDirsOf = ({ value, origin }: Pick<Found<string>, 'value' | 'origin'>): string[] =>
@@ -89,36 +87,4 @@ export function writeMeeting(lockDir: string, endpoint: Endpoint): void {
 export function removeMeeting(lockDir: string, meeting: string): void {
   rmSync(meetingPath(lockDir, meeting), { force: true })
   rmSync(meetingSecretPath(lockDir, meeting), { force: true })
-}
-
-/**
- * Null when the file is not there, or not as `writeJson` left it: cut off, damaged, empty after a loss of
- * power. A file without a check (older, or made by hand) is taken as it is.
- */
-export function readJson<T>(path: string, read = readPlain): T | null {
-  try {
-    const text = read(path, JSON_FILE_BYTES_MAX).toString()
-    const found = CHECK.exec(text)
-    const body = found === null ? text : `${text.slice(0, found.index)}}`
-    return found === null || found[1] === checkOf(body) ? JSON.parse(body) as T : null
-  } catch {
-    return null
-  }
-}
-
-/** At the end of each file: the crc of what it would be without. */
-const CHECK = /,"crc":"([0-9a-f]{8})"\}\s*$/
-const checkOf = (body: string): string => crc32(Buffer.from(body)).toString(16).padStart(8, '0')
-
-/**
- * Readers see the old text or the new one, never a part. Owner-only, since it may name paths of the user,
- * unless `mode` says who else may read it.
- * `durable`: also after a loss of power; else the file may then be empty or gone, and is nothing that cannot
- * be done without.
- */
-export function writeJson(path: string, value: object, o: { durable?: boolean; mode?: number } = {}): void {
-  const body = JSON.stringify(value)
-  const text = `${body.slice(0, -1)},"crc":"${checkOf(body)}"}`
-  replaceFile(path, text, { mode: o.mode ?? 0o600, flush: o.durable === true })
-  if (o.durable === true) syncDirectory(dirname(path))
 }

@@ -7,7 +7,8 @@ import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { readOwn } from '../base/files.ts'
 import { makeDirectory } from '../ledger/durable.ts'
-import { readJson, sharedPath, writeJson } from './meeting.ts'
+import { readJson, writeJson } from '../ledger/json-file.ts'
+import { sharedPath } from './meeting.ts'
 
 export interface ReplayProgress {
   run: string

@@ -2,9 +2,9 @@
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { argvOf } from '../base/platform.ts'
+import { readJson, writeJson } from '../ledger/json-file.ts'
 import { sha256 } from '../rank/sha256.ts'
 import { signatureOf } from './core-requeue.ts'
-import { readJson, writeJson } from './meeting.ts'
 
 type Env = Readonly<Record<string, string | undefined>>
 

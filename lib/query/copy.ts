@@ -3,10 +3,10 @@
  * tells how far the original had come.
  */
 import { existsSync, realpathSync } from 'node:fs'
-import { inodeOf, readEndpoint, readStatus, stampOf } from '../backend/local.ts'
 import { wallMs } from '../base/clock.ts'
 import { printable } from '../base/printable.ts'
 import { isWrittenHere } from '../ledger/ledger.ts'
+import { inodeOf, readEndpoint, readStatus, stampOf } from '../ledger/run-directory.ts'
 import { ledgerPath } from '../ledger/run-paths.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { count, say } from '../base/terminal.ts'

@@ -2,7 +2,7 @@
  * Room query: reads the ledger of a run, live or finished: rows, points, texts, status, audit.
  * It writes nothing.
  */
-import { readEndpoint, readStatus } from '../backend/local.ts'
+import { readEndpoint, readStatus } from '../ledger/run-directory.ts'
 import { ledgerPath } from '../ledger/run-paths.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { refreshRun } from '../ledger/source.ts'

@@ -6,9 +6,9 @@
  */
 import { existsSync, lstatSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
-import { readEndpoint, readStatus } from '../backend/local.ts'
 import { isBucketDir, isBucketUrl, localDirOf } from '../base/bucket-dir.ts'
 import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
+import { readEndpoint, readStatus } from '../ledger/run-directory.ts'
 import { sourceOf, sourceOfRun } from '../ledger/source.ts'
 import { unusedPath } from '../lock/resume.ts'
 import { isRunId } from '../record/run-id.ts'

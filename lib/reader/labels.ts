@@ -1,5 +1,5 @@
 /** The keys and names of runs. They come from status.json, which runs of every release have. */
-import { readEndpoint, readStatus } from '../backend/local.ts'
+import { readEndpoint, readStatus } from '../ledger/run-directory.ts'
 import { fingerprintOf } from './catalog/fingerprint.ts'
 import { Catalog } from './catalog/index.ts'
 import { hasUnreadableEdits, readEdits } from '../query/edits.ts'

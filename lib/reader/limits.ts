@@ -31,3 +31,16 @@ export const CATALOG_BATCH_BYTES = 2 * 2 ** 20
 export const CATALOG_BUSY_MS = 500
 /** Creating a catalog deletes those that have not changed for this long (ms). */
 export const CATALOG_KEPT_MS = 30 * 86_400_000
+/** `console` collapses texts that ranks said within this time (ms), by their corrected clocks. */
+export const CONSOLE_TEXT_WINDOW_MS = 10_000
+/** `console --follow`: looks for more this often (ms); text this young (ms) may not have come in order. */
+export const CONSOLE_POLL_MS = 250
+export const CONSOLE_FOLLOW_LAG_MS = 1000
+/** … and a line waits this long (ms) for other ranks, whose agents bring it in rounds. */
+export const CONSOLE_FOLLOW_HOLD_MS = 1000
+/** Texts that `console` sorts in memory (characters); of a longer run, the older half goes out first. */
+export const CONSOLE_SORT_CHARS_MAX = 16 * 2 ** 20
+/** … where each costs as much as so many characters, however short it is. */
+export const CONSOLE_ITEM_CHARS = 256
+/** Lines that `console` holds at once for other ranks to print the same. */
+export const CONSOLE_READ_LINES_MAX = 40_000

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs'
-import { readStatus } from '../backend/local.ts'
+import { PICTURE_FRESH_MS } from '../aggregator/limits.ts'
 import { wallMs } from '../base/clock.ts'
 import { BUCKET_SILENT_MS } from '../base/limits.ts'
-import { processAlive } from '../launch/processes.ts'
+import { processAlive } from '../base/platform.ts'
 import { isHeld, isNetwork } from '../ledger/index.ts'
-import { PICTURE_FRESH_MS } from '../launch/limits.ts'
+import { readStatus } from '../ledger/run-directory.ts'
 import { SILENT_AFTER_MS, WATCH_GIVE_UP_NODES_MS } from './limits.ts'
 import { fencePath } from '../lock/meeting.ts'
 import { incompleteWarning, isCopy, warnIncomplete, whyIncomplete } from '../query/copy.ts'
@@ -100,7 +100,7 @@ const membersNow = ({ members }: RunStatus): MemberStatus[] => members.map((memb
   member.state === 'live' && aliveNow(member) === false ? { ...member, state: 'gone' } : member)
 
 const aliveNow = ({ host, pid, procStart }: MemberStatus): boolean | null =>
-  processAlive({ role: 'worker', host, pid, procStart })
+  processAlive({ host, pid, procStart })
 
 /** The picture has stood still since, and so has the age of their last record. */
 const unheard = ({ members }: RunStatus, ageMs: number): MemberStatus[] => members.map((member) =>

@@ -1,9 +1,9 @@
 /** The contents of assets are stored beside the run directories, so a run that is copied alone lacks them. */
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { readStatus } from '../backend/local.ts'
 import { isBucketRun } from '../base/bucket-dir.ts'
 import { plural } from '../base/terminal.ts'
+import { readStatus } from '../ledger/run-directory.ts'
 import { isCopy } from '../query/copy.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import type { FoundRun } from './find-run.ts'

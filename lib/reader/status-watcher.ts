@@ -5,8 +5,8 @@
  * Invariants: who may read the ledger sees the run, also without `status.json`; a metric that is wanted is
  * there, however many the run has.
  */
-import { readStatus } from '../backend/local.ts'
 import { hasLedger } from '../ledger/bucket-head.ts'
+import { readStatus } from '../ledger/run-directory.ts'
 import { refreshRun, unlessDamaged } from '../ledger/source.ts'
 import { monotonicMs, wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'

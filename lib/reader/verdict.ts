@@ -1,8 +1,8 @@
 /** A run in one sentence: the worst that is known of it, in the words of `rankzero status`. */
 import { greatest } from '../base/extremes.ts'
-import { whoFailed, whoStopped } from '../launch/core-outcome.ts'
 import { count, duration, plural } from '../base/terminal.ts'
 import type { Finding } from '../record/diagnosis.ts'
+import { whoFailed, whoStopped } from '../record/failure-text.ts'
 import { findingSummary } from '../record/finding-text.ts'
 import { byUrgency, isRestarted } from '../record/findings.ts'
 import { ranksOfAllRoles } from '../record/role-names.ts'

@@ -3,7 +3,7 @@ import { appendFileSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { openLedger } from '../../lib/ledger/index.ts'
-import { blockLine, type Block } from '../../lib/launch/core-collapse.ts'
+import { blockLine, type Block } from '../../lib/query/streams/core-collapse.ts'
 import { Place, until } from '../scenario/harness.ts'
 
 let place: Place

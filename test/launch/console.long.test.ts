@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { parseBlock } from '../../lib/launch/core-collapse.ts'
+import { parseBlock } from '../../lib/query/streams/core-collapse.ts'
 import { CONSOLE_DRAIN_MS } from '../../lib/launch/limits.ts'
 import { CLI, kill, Place, sleep, until, type Ended } from '../scenario/harness.ts'
 

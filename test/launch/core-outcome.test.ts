@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import {
-  howItFailed, isManaged, isSrunsQuestion, outcomeOf, passesOn, statusOf, wasSrunsAnswer,
-  type Exit, type SignalFacts,
+  isManaged, isSrunsQuestion, outcomeOf, passesOn, statusOf, wasSrunsAnswer, type Exit, type SignalFacts,
 } from '../../lib/launch/core-outcome.ts'
+import { howItFailed } from '../../lib/record/failure-text.ts'
 
 const left = (rank: number, exit: number | null, signal: string | null = null, stopped = false): Exit =>
   ({ rank, pid: 100 + rank, exit, signal, stopped })

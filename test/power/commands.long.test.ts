@@ -2,7 +2,7 @@
 import { cpSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { inodeOf, readStatus, writeStatus } from '../../lib/backend/local.ts'
+import { inodeOf, readStatus, writeStatus } from '../../lib/ledger/run-directory.ts'
 import { openSqlite } from '../../lib/ledger/sqlite.ts'
 import { Place, TRAINER, until, type Ended } from '../scenario/harness.ts'
 

@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { tryLock } from '../../lib/ledger/index.ts'
-import { readJson, writeJson } from '../../lib/lock/index.ts'
+import { readJson, writeJson } from '../../lib/ledger/json-file.ts'
 import { readKeys } from '../../lib/transport/index.ts'
 import { ROUNDS, SEED } from '../scenario/harness.ts'
 import { cuts, flips, places, zeros } from './damage.ts'

@@ -1,8 +1,8 @@
 /** Directories of many ended runs, which would take minutes to produce with real jobs. */
 import { mkdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
+import { writeJson } from '../../lib/ledger/json-file.ts'
 import { statusPath } from '../../lib/ledger/run-paths.ts'
-import { writeJson } from '../../lib/lock/meeting.ts'
 import { unknown } from '../../lib/reader/live-status.ts'
 import { runIdOf } from '../../lib/record/run-id.ts'
 import type { MetricStatus, RunStatus } from '../../lib/record/run-status.ts'

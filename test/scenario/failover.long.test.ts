@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { readEndpoint } from '../../lib/backend/local.ts'
+import { readEndpoint } from '../../lib/ledger/run-directory.ts'
 import { ledgerPath } from '../../lib/ledger/run-paths.ts'
 import { openSqlite } from '../../lib/ledger/sqlite.ts'
 import type { RunStatus } from '../../lib/record/run-status.ts'

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'vitest'
-import { readStatus } from '../../lib/backend/local.ts'
+import { readStatus } from '../../lib/ledger/run-directory.ts'
 import { CLIENT, PYTHON } from '../python/kit.ts'
 import { Place, TRAINER, until, type Ended, type Started } from './harness.ts'
 

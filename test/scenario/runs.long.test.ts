@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { readStatus } from '../../lib/backend/local.ts'
+import { readStatus } from '../../lib/ledger/run-directory.ts'
 import { envOf, PYTHON, script } from '../python/kit.ts'
 import { CLI, kill, Place, until, type Ended } from './harness.ts'
 

@@ -4,9 +4,9 @@
  * In: a parent of run directories. Out: the contents that each has logged.
  * Invariant: a run of which it cannot be told is an error: nothing is removed then.
  */
-import { readStatus } from '../../backend/local.ts'
 import { messageOf, RankzeroError } from '../../base/errors.ts'
 import type { Ledger } from '../../ledger/index.ts'
+import { readStatus } from '../../ledger/run-directory.ts'
 import { openToRead } from '../../query/index.ts'
 import { assetsIn } from '../../query/streams/asset-reader.ts'
 import { contentOfAsset, type Asset } from '../../record/index.ts'

@@ -1,7 +1,7 @@
 /** Whether this user may continue a run, which a colleague may have started. */
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { readEndpoint } from '../../backend/local.ts'
+import { readEndpoint } from '../../ledger/run-directory.ts'
 import { endpointPath, ledgerPath } from '../../ledger/run-paths.ts'
 import { RankzeroError } from '../../base/errors.ts'
 import { isHeld } from '../../ledger/lockdb.ts'

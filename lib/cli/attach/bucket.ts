@@ -1,5 +1,4 @@
 /** Brings the run that a job continues from its bucket, and waits until its last holder has stopped. */
-import { readEndpoint, readStatus } from '../../backend/local.ts'
 import { monotonicMs, sleep } from '../../base/clock.ts'
 import { messageOf, RankzeroError } from '../../base/errors.ts'
 import { BUCKET_COMMIT_MS, BUCKET_SILENT_MS } from '../../base/limits.ts'
@@ -14,6 +13,7 @@ import { isLasting, withStore, type RunStore } from '../../bucket/store.ts'
 import { within } from '../../bucket/uploader.ts'
 import { isServedHere, showRun } from '../../bucket/views.ts'
 import { isBucketView, type Head } from '../../ledger/bucket-head.ts'
+import { readEndpoint, readStatus } from '../../ledger/run-directory.ts'
 import { sourceOfRun } from '../../ledger/source.ts'
 import { collision } from '../../lock/index.ts'
 import { LedgerStatus } from '../../query/status/status-of-ledger.ts'

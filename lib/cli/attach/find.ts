@@ -3,11 +3,11 @@ import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, statSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
-import { createRunDirectory, readStatus } from '../../backend/local.ts'
 import { wallMs } from '../../base/clock.ts'
 import { procStart } from '../../journal/index.ts'
+import { readJson, writeJson } from '../../ledger/json-file.ts'
+import { createRunDirectory, readStatus } from '../../ledger/run-directory.ts'
 import { continuable } from '../../lock/core-requeue.ts'
-import { readJson, writeJson } from '../../lock/meeting.ts'
 import {
   readSlurmRuns,
   restartCount,

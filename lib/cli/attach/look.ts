@@ -1,13 +1,13 @@
 /** The state of a run as a job that wants to continue it needs to know it. */
 import { execFile } from 'node:child_process'
-import { readStatus } from '../../backend/local.ts'
 import { monotonicMs, sleep, wallMs } from '../../base/clock.ts'
 import { BUCKET_SILENT_MS } from '../../base/limits.ts'
+import { processAlive } from '../../base/platform.ts'
 import { say } from '../../base/terminal.ts'
 import { readBacklog } from '../../launch/backlog.ts'
 import { startAgent, type DaemonPlace } from '../../launch/daemons.ts'
-import { processAlive } from '../../launch/processes.ts'
 import { hasLedger } from '../../ledger/bucket-head.ts'
+import { readStatus } from '../../ledger/run-directory.ts'
 import { unlessDamaged } from '../../ledger/source.ts'
 import { isHeld } from '../../ledger/lockdb.ts'
 import { fencePath } from '../../lock/meeting.ts'
@@ -41,7 +41,7 @@ export function look({ dir }: FoundRun): Look {
 }
 
 export const isHere = ({ host, pid, procStart }: Pick<MemberStatus, 'host' | 'pid' | 'procStart'>): boolean =>
-  processAlive({ role: 'worker', host, pid, procStart }) === true
+  processAlive({ host, pid, procStart }) === true
 
 export const ofRole = (members: readonly MemberStatus[], role: string): MemberStatus[] =>
   members.filter((member) => (member.role ?? DEFAULT_ROLE) === role)

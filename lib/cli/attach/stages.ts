@@ -1,10 +1,10 @@
 /** Finds the later runs of a job that is resumed, and assigns them to its stages. */
 import { mkdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { readStatus } from '../../backend/local.ts'
 import { writersMode } from '../../base/files.ts'
 import { say } from '../../base/terminal.ts'
-import { readJson, writeJson } from '../../lock/meeting.ts'
+import { readJson, writeJson } from '../../ledger/json-file.ts'
+import { readStatus } from '../../ledger/run-directory.ts'
 import { listLocalRuns, type FoundRun } from '../../reader/find-run.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import { parseState } from '../../record/run-state.ts'

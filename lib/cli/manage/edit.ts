@@ -1,6 +1,6 @@
 /** Writes a run's edits file: its name, group, tags and notes, and whether it is archived. */
 import { existsSync } from 'node:fs'
-import { readersOf } from '../../backend/local.ts'
+import { readersOf } from '../../ledger/run-directory.ts'
 import { ledgerPath, runTablePath } from '../../ledger/run-paths.ts'
 import { isBucketRun } from '../../base/bucket-dir.ts'
 import { messageOf, RankzeroError } from '../../base/errors.ts'

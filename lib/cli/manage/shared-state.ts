@@ -1,21 +1,15 @@
 /** What a run keeps outside its directory: journals, spools, locks, resume records and MLflow events. */
 import { existsSync, lstatSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { readEndpoint } from '../../backend/local.ts'
 import { whyNotOurs } from '../../base/files.ts'
 import { openReader, pendingDirs, shmDir } from '../../journal/index.ts'
 import { journalName } from '../../journal/place.ts'
 import { readBacklog } from '../../launch/backlog.ts'
 import type { Undelivered } from '../../launch/core-backlog.ts'
 import { tryLock } from '../../ledger/index.ts'
-import {
-  findMeeting,
-  readJson,
-  readMeeting,
-  readShared,
-  removeMeeting,
-  removeShared,
-} from '../../lock/meeting.ts'
+import { readJson } from '../../ledger/json-file.ts'
+import { readEndpoint } from '../../ledger/run-directory.ts'
+import { findMeeting, readMeeting, readShared, removeMeeting, removeShared } from '../../lock/meeting.ts'
 import { resumeDir } from '../../lock/resume.ts'
 import { meetingOfRun } from '../../rank/meeting.ts'
 import { formerOf, listRuns, parentOf, type FoundRun } from '../../reader/find-run.ts'

@@ -1,12 +1,12 @@
 /** What `status`, `audit` and `sync` show of a run whose disk is full. */
 import { dirname, resolve } from 'node:path'
-import { readEndpoint, readStatus } from '../../backend/local.ts'
 import { RankzeroError } from '../../base/errors.ts'
 import {
   diskFaults, faultText, findFullDisk, readBacklog, type FullDiskReport,
 } from '../../launch/backlog.ts'
 import { recount, total, withBacklog, type Undelivered } from '../../launch/core-backlog.ts'
 import { plural } from '../../base/terminal.ts'
+import { readEndpoint, readStatus } from '../../ledger/run-directory.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import type { Audit } from '../../state/types.ts'
 import { unknown } from '../../reader/live-status.ts'

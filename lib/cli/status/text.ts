@@ -1,5 +1,5 @@
-import { howItFailed, whoStopped } from '../../launch/core-outcome.ts'
 import { count, plural } from '../../base/terminal.ts'
+import { howItFailed, whoStopped } from '../../record/failure-text.ts'
 import { omissionText } from '../../record/omissions.ts'
 import type {
   BackendStatus, BooksStatus, ClockStatus, Failure, MemberStatus, MetricStatus, NodeStatus,

@@ -7,7 +7,7 @@
  */
 import { copyFileSync, existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { inodeOf, readEndpoint, readStatus, writeStatus } from '../../backend/local.ts'
+import { inodeOf, readEndpoint, readStatus, writeStatus } from '../../ledger/run-directory.ts'
 import { ledgerPath } from '../../ledger/run-paths.ts'
 import { messageOf, RankzeroError } from '../../base/errors.ts'
 import type { DaemonPlace } from '../../launch/daemons.ts'

@@ -1,7 +1,7 @@
 /** `sync` builds the derived files of an old run, and repairs those that are damaged or incomplete. */
 import { existsSync, statSync } from 'node:fs'
 import { basename, dirname } from 'node:path'
-import { readStatus } from '../../backend/local.ts'
+import { readStatus } from '../../ledger/run-directory.ts'
 import { ledgerPath } from '../../ledger/run-paths.ts'
 import { isBucketRun } from '../../base/bucket-dir.ts'
 import { monotonicMs, sleep } from '../../base/clock.ts'

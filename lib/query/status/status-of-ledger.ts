@@ -8,8 +8,8 @@
  */
 import { hostname } from 'node:os'
 import { readChosen } from '../../backend/index.ts'
-import { readEndpoint } from '../../backend/local.ts'
 import type { Ledger } from '../../ledger/index.ts'
+import { readEndpoint } from '../../ledger/run-directory.ts'
 import { GOOD_HEALTH, type RunStatus } from '../../record/run-status.ts'
 import type { SessionNote } from '../../session/index.ts'
 import { openToRead } from '../index.ts'

@@ -2,7 +2,7 @@
 import { checkFiles, checkRead, type Checked } from '../../artifact/check.ts'
 import { collectionOf } from '../../artifact/core-projects.ts'
 import { hasRegistry, type Version } from '../../artifact/registry.ts'
-import { readStatus } from '../../backend/local.ts'
+import { readStatus } from '../../ledger/run-directory.ts'
 import { sourceOf } from '../../ledger/source.ts'
 import type { ReferenceRead } from '../../record/artifact.ts'
 import { lookAt } from '../live-status.ts'

@@ -1,5 +1,5 @@
 /** What only the runs know, and the registry does not: which versions they read, and their assets. */
-import { readStatus } from '../../backend/local.ts'
+import { readStatus } from '../../ledger/run-directory.ts'
 import { readAssets } from '../../query/streams/asset-reader.ts'
 import { openToRead } from '../../query/index.ts'
 import { withBucketNumbers } from '../../reader/version-numbers.ts'

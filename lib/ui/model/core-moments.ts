@@ -1,5 +1,5 @@
 /** The events of a run's timeline. Pure. */
-import { whoFailed, whoStopped } from '../../launch/core-outcome.ts'
+import { whoFailed, whoStopped } from '../../record/failure-text.ts'
 import { findingSummary } from '../../record/finding-text.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import { ranksText } from '../../record/rank-text.ts'

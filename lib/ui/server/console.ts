@@ -1,4 +1,4 @@
-import { ConsoleReader } from '../../launch/console-reader.ts'
+import { ConsoleReader } from '../../reader/console-reader.ts'
 import { UI_LINES_MAX } from '../limits.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import { uncoloured } from '../../record/lines.ts'

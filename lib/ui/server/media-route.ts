@@ -1,6 +1,6 @@
 /** `GET api/media`: one page of the media of one or several runs. */
-import { readStatus } from '../../backend/local.ts'
 import { monotonicMs } from '../../base/clock.ts'
+import { readStatus } from '../../ledger/run-directory.ts'
 import { mediaAnswer, type MediaAnswer, type MediaAnswers, type MediaAsked } from '../model/core-media.ts'
 import type { MediaCatalog } from '../model/core-media.ts'
 import { MEDIA_RUNS_SHOWN, UI_READ_MS } from '../limits.ts'

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   blockLine, Collapser, parseBlock, prefixOf, shownBlock, type Block, type PayloadReader, type Stream,
-} from '../../lib/launch/core-collapse.ts'
+} from '../../lib/query/streams/core-collapse.ts'
 
 const BOUNDS = { holdMs: 250, lines: 1000, chars: 1e6 }
 

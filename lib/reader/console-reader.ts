@@ -12,14 +12,14 @@ import { sourceOfRun } from '../ledger/source.ts'
 import { consolePath } from '../ledger/run-paths.ts'
 import { wallMs } from '../base/clock.ts'
 import { openAsItIs } from '../query/index.ts'
-import {
-  CONSOLE_FOLLOW_HOLD_MS, CONSOLE_FOLLOW_LAG_MS, CONSOLE_HELD_LINES_MAX, CONSOLE_ITEM_CHARS,
-  CONSOLE_SORT_CHARS_MAX, CONSOLE_TEXT_WINDOW_MS,
-} from './limits.ts'
 import { Texts, type TextRecord } from '../query/streams/texts.ts'
 import { DEFAULT_ROLE } from '../record/index.ts'
 import { roleField } from '../state/membership/roles.ts'
-import { Collapser, parseBlock, type Block } from './core-collapse.ts'
+import { Collapser, parseBlock, type Block } from '../query/streams/core-collapse.ts'
+import {
+  CONSOLE_FOLLOW_HOLD_MS, CONSOLE_FOLLOW_LAG_MS, CONSOLE_ITEM_CHARS, CONSOLE_READ_LINES_MAX,
+  CONSOLE_SORT_CHARS_MAX, CONSOLE_TEXT_WINDOW_MS,
+} from './limits.ts'
 
 export interface Now {
   /** World size. */
@@ -47,7 +47,7 @@ export class ConsoleReader {
     this.#feed = new Feed(dir)
     this.#collapser = new Collapser({
       holdMs: follows ? CONSOLE_FOLLOW_HOLD_MS : CONSOLE_TEXT_WINDOW_MS,
-      lines: 10 * CONSOLE_HELD_LINES_MAX, chars: CONSOLE_SORT_CHARS_MAX,
+      lines: CONSOLE_READ_LINES_MAX, chars: CONSOLE_SORT_CHARS_MAX,
     })
   }
 

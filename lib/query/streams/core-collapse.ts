@@ -11,8 +11,8 @@
  * has begun alone since then move before that one, into the levels between. So the k-th occurrence of a text
  * in one rank meets the k-th in another, whatever either says in between.
  */
-import { rolePrefix } from '../record/role-names.ts'
-import { rankText } from '../state/metadata/params.ts'
+import { rolePrefix } from '../../record/role-names.ts'
+import { rankText } from '../../state/metadata/params.ts'
 
 export type Stream = 'stdout' | 'stderr'
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { ConsoleReader } from '../../lib/launch/console-reader.ts'
+import { ConsoleReader } from '../../lib/reader/console-reader.ts'
 import { openLedger } from '../../lib/ledger/index.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { scratch } from '../journal/helpers.ts'
