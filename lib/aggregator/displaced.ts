@@ -1,22 +1,45 @@
 /** Repairs a run directory that was deleted or moved while its aggregator had the ledger open. */
 import { existsSync, mkdirSync, renameSync, rmSync, statSync, symlinkSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { errnoOf } from '../base/errors.ts'
+import { errnoOf, messageOf } from '../base/errors.ts'
 import { procLink, procNames } from '../base/platform.ts'
+import type { Notice } from '../journal/notices.ts'
 import { copyOpenLedger, openLedger } from '../ledger/index.ts'
 import { createRunDirectory } from '../ledger/run-directory.ts'
 import { ledgerPath } from '../ledger/run-paths.ts'
 import { deletedText } from '../query/status/gaps.ts'
 import { DISPLACED_MS } from './limits.ts'
+import type { Part } from './part.ts'
+import type { PartsContext } from './parts-context.ts'
 
-export interface Repair {
+/** @param print For the job's stderr, since no status may be written any more. */
+export function displacedDirectory(
+  { dir, clock, session, life }: PartsContext,
+  print: (notice: Notice) => void,
+): Part {
+  const displacement = new Displacement(dir)
+  const look = (isLast: boolean): void => {
+    try {
+      const repair = life.isFenced || session.closing ? null : displacement.look(clock(), isLast)
+      if (repair === null) return
+      print({ id: `displaced:${repair.line}`, line: repair.line })
+      if (repair.mustLeave) life.leave(repair.line)
+    } catch (error) {
+      const line = `the run directory is gone and cannot be restored, so the run is lost: ${messageOf(error)}`
+      print({ id: 'displaced', line })
+    }
+  }
+  return { poll: () => look(false), beforeDrain: () => look(true) }
+}
+
+interface Repair {
   /** For the job's stderr. */
   line: string
   /** This aggregator's files are gone, so a successor has to go on. */
   mustLeave: boolean
 }
 
-export class Displacement {
+class Displacement {
   readonly #dir: string
   readonly #inode: number
   #missingSince: number | null = null

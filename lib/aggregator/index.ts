@@ -10,9 +10,9 @@
  * process's: then it leaves and writes nothing more (docs/reference/failover.md).
  */
 import { messageOf, RankzeroError } from '../base/errors.ts'
-import { Aggregator } from './aggregator.ts'
+import { serveRun } from './aggregator.ts'
 import { reportFailedStart } from './disk-fault.ts'
-import { loadFor, winServed, type Served } from './open.ts'
+import { winServed, type Served } from './open.ts'
 import type { AggregatorOptions } from './options.ts'
 
 export type { AggregatorOptions } from './options.ts'
@@ -26,8 +26,7 @@ export async function runAggregator(options: AggregatorOptions): Promise<number>
       options.tell({ taken: true })
       return 0
     }
-    const aggregator = await Aggregator.open(options, won, await loadFor(options, won))
-    return await aggregator.serve()
+    return await serveRun(options, won)
   } catch (error) {
     reportFailedStart(options, won, error)
     const known = error instanceof RankzeroError ? error : null

@@ -1,5 +1,4 @@
 import type { Outcome } from '../backend/index.ts'
-import type { Outboxes } from '../delivery/index.ts'
 import type { Diary } from '../daemon/log.ts'
 import { Gate } from '../http/gate.ts'
 import { LEASE_AGAIN_MS } from '../lock/limits.ts'
@@ -30,17 +29,16 @@ export class KeyGuard {
   /** Whether it is open as the run begins: ''. */
   begin(diary: Diary): string {
     const { unsure } = this.#session()
-    if (unsure !== '') this.changed(unsure, diary, undefined)
+    if (unsure !== '') this.changed(unsure, diary)
     return unsure
   }
 
   /** The key is surely ours again (''), or it is not, and why: then what is on its way is given up. */
-  changed(why: string, diary: Diary, outboxes: Outboxes | undefined): void {
+  changed(why: string, diary: Diary): void {
     diary(why === '' ? 'acquired the run key from the lock servers: delivering to trackers'
       : `delivery to trackers is paused because another run may hold the run key: ${why}`)
     if (why === '') return
-    // First, since a call that is merely aborted closes its connection, and may still arrive.
+    // Before outboxes are interrupted: a call that is merely aborted may still arrive.
     this.gate.close()
-    outboxes?.interrupt(why)
   }
 }

@@ -8,6 +8,10 @@ import type { Batch } from '../wire/index.ts'
 export interface Part {
   /** Lines for the job's stderr. */
   readonly notices?: readonly Notice[]
+  /** The session is live, and agents can connect. */
+  start?(): Promise<void>
+  /** Called before each tick, also while the ledger cannot be written. */
+  poll?(now: number): void
   /** An entry is durable, and has been applied to the state. */
   applied?(entry: Entry, batch?: Batch): void
   /**
@@ -19,6 +23,10 @@ export interface Part {
   statusWritten?(status: RunStatus): void
   /** The ledger needs disk space. */
   diskFull?(): void
+  /** The process is about to exit, although the run goes on. */
+  flush?(): Promise<void>
+  /** The run is about to end, unless a part leaves it to a successor now. */
+  beforeDrain?(): void
   /** All rows are closed. What the part commits now is in the final status. */
   finish?(): Promise<void>
   /** Backends have the final status, and the end of the run is about to be committed. */

@@ -12,10 +12,10 @@ import type { RunStatus } from '../record/run-status.ts'
 import type { Batch } from '../wire/index.ts'
 import { Announcer } from './announcer.ts'
 import { Diagnosis } from './diagnosis.ts'
+import { displacedDirectory } from './displaced.ts'
 import { Forking } from './forking.ts'
 import { rewinder, summarizer, type LedgerTask } from './ledger-tasks.ts'
 import { differentNames, overruledMetadata, redactions } from './metadata-notices.ts'
-import type { NodeFiles } from './node-files.ts'
 import type { AggregatorOptions } from './options.ts'
 import type { Part } from './part.ts'
 import type { PartsContext } from './parts-context.ts'
@@ -28,7 +28,6 @@ export class Parts {
   readonly diagnosis: Diagnosis | undefined
   readonly rewinder: LedgerTask
   readonly versions: Versions
-  readonly files: NodeFiles
   /** IDs of the findings and notices that a trainer has to print at exit. */
   findingsAtExit: string[] = []
   readonly #context: PartsContext
@@ -40,7 +39,6 @@ export class Parts {
     const { diagnosis = true, onHang = 'report', endMs } = options
     const history: Notice[] = []
     this.#context = context
-    this.files = context.files
     this.versions = new Versions({ ...context, endMs })
     this.rewinder = rewinder(context, history)
     // A relay's copy of a run gets a fork's history from the topic.
@@ -52,6 +50,7 @@ export class Parts {
       : indexing(options, context)
     context.files.onStored = () => this.versions.retry()
     this.#all = [
+      options.closing ? {} : displacedDirectory(context, (one) => this.#announcer?.tell([one], clock())),
       // Rewinds are resolved before the last rows close, which is earlier than `finish`.
       { tick: (isEnding) => this.rewinder.tick(isEnding), close: () => this.rewinder.close() },
       this.diagnosis ?? {},
@@ -76,15 +75,31 @@ export class Parts {
     return [outboxes, uploader, ...this.#all].flatMap((one) => one?.notices ?? [])
   }
 
-  /** Prints a notice that no status will have. */
-  announce(notice: Notice): void {
-    this.#announcer?.tell([notice], this.#context.clock())
-  }
-
   /** Prints the backends' problems without waiting for the next status. */
   announceDelivery(): void {
     const { outboxes, uploader, clock } = this.#context
     this.#announcer?.tell([...outboxes.notices, ...(uploader?.notices ?? [])], clock())
+  }
+
+  /** For parts that need the sockets, which are opened later. */
+  add(...parts: Part[]): void {
+    this.#all.push(...parts)
+  }
+
+  async start(): Promise<void> {
+    for (const part of this.#all) await part.start?.()
+  }
+
+  poll(now: number): void {
+    for (const part of this.#all) if (!this.#context.life.isFenced) part.poll?.(now)
+  }
+
+  async flush(): Promise<void> {
+    for (const part of this.#all) await part.flush?.()
+  }
+
+  beforeDrain(): void {
+    for (const part of this.#all) part.beforeDrain?.()
   }
 
   applied(entry: Entry, batch?: Batch): void {

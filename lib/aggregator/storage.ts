@@ -1,4 +1,4 @@
-/** The end of a run in a bucket: its head, then its tables, then its files for as long as bytes move. */
+/** Uploads a run to its bucket. At the end: its head, its tables, then its files while bytes move. */
 import { existsSync, rmSync } from 'node:fs'
 import { monotonicMs, sleep } from '../base/clock.ts'
 import { UPLOAD_STALL_MS } from '../base/limits.ts'
@@ -11,13 +11,13 @@ import type { UploadReport } from '../journal/uploads.ts'
 import { yieldPath } from '../ledger/bucket-head.ts'
 import type { Entry } from '../ledger/index.ts'
 import { sideStreamOf } from '../state/accounting/delivered.ts'
-import type { State } from '../state/index.ts'
 import type { Batch } from '../wire/index.ts'
-import type { Committer } from './commit.ts'
+import { admitGuests } from './guests.ts'
 import { CACHE_TRIM_MS, TABLES_MS, UPLOADS_NAMED_MAX } from './limits.ts'
 import type { AggregatorOptions } from './options.ts'
 import type { Part } from './part.ts'
 import type { PartsContext } from './parts-context.ts'
+import type { OpenRun } from './start.ts'
 
 export class Storage implements Part {
   readonly notices: Notice[] = []
@@ -44,6 +44,21 @@ export class Storage implements Part {
     this.#report = report
     this.#index = index
     rmSync(yieldPath(context.dir), { force: true })
+  }
+
+  async start(): Promise<void> {
+    const { committer, state, session, status, life, report, clock, openedAt } = this.#context
+    // Only beside this job's own processes: guests alone would look like a job that has ended.
+    const admit = (entries: readonly Entry[]): boolean =>
+      !session.closing &&
+      (this.#options.closing || state.roster.someoneLives(openedAt)) &&
+      admitGuests(state, committer, entries, clock())
+    const changed = (): void => void life.emit('noticed')
+    await this.#keeper.follow({ ledger: committer.ledger, status, changed, report, admit })
+  }
+
+  async flush(): Promise<void> {
+    await this.#keeper.flush()
   }
 
   applied(entry: Entry, batch?: Batch): void {
@@ -112,8 +127,11 @@ export class Storage implements Part {
   }
 }
 
-/** The files of these backends stayed on the last machine, so this one writes them from the start. */
-export function rewriteLostFiles(state: State, committer: Committer, at: number): void {
+/** Call it before the outboxes read where they stand. */
+export function prepareUploads({ won, state, committer, openedAt: at }: OpenRun): void {
+  if (won.uploader === null) return
+  if (won.ledger === null) committer.ledger.setMeta('numberedBy', won.uploader.store.url)
+  // The files of these backends stayed on the last machine, so this one writes them from the start.
   if (committer.ledger.meta()['restored'] !== 'true') return
   for (const backend of [...state.standings.keys()].filter((name) => /^(tensorboard|jsonl)\b/.test(name))) {
     committer.push({ type: 'note', kind: 'outbox', body: { backend, is: 'reset' }, at })

@@ -25,7 +25,9 @@ import {
 import { Lines, uncoloured } from '../record/lines.ts'
 import { secretsOf } from '../record/secret-names.ts'
 import { withoutSecrets } from '../record/secrets.ts'
-import { blockLine, Collapser, prefixOf, shownBlock, type Block, type Stream } from '../query/streams/core-collapse.ts'
+import {
+  type Block, blockLine, Collapser, prefixOf, shownBlock, type Stream,
+} from '../query/streams/core-collapse.ts'
 import { fileOutlet, standardOutlet, type Outlet } from './outlet.ts'
 import { keepReading, makePipes, restOf, type Pipe } from './pipes.ts'
 import { beforeWeSay, count, say } from '../base/terminal.ts'

@@ -15,7 +15,7 @@ export function readJson<T>(path: string, read = readPlain): T | null {
     const text = read(path, JSON_FILE_BYTES_MAX).toString()
     const found = CHECK.exec(text)
     const body = found === null ? text : `${text.slice(0, found.index)}}`
-    return found === null || found[1] === checkOf(body) ? JSON.parse(body) as T : null
+    return found === null || found[1] === checkOf(body) ? (JSON.parse(body) as T) : null
   } catch {
     return null
   }

@@ -38,9 +38,12 @@ export function createRunDirectory(dir: string): void {
     hideFromGit(dirname(dir))
   } catch (error) {
     const isDenied = ['EACCES', 'EPERM'].includes(errnoOf(error)) && existsSync(dirname(dir))
-    throw new RankzeroError(isDenied ? 'NOT_WRITABLE' : 'LEDGER',
+    throw new RankzeroError(
+      isDenied ? 'NOT_WRITABLE' : 'LEDGER',
       `cannot create the run directory ${dir}: ${messageOf(error)}`,
-      'set --dir or RANKZERO_DIR to a writable directory', { cause: error })
+      'set --dir or RANKZERO_DIR to a writable directory',
+      { cause: error },
+    )
   }
 }
 

@@ -4,8 +4,10 @@ import { shortenAtWord } from './finding-text.ts'
 import { rolePrefix } from './role-names.ts'
 import type { Failure, StopStatus } from './run-status.ts'
 
-export type Failed = Pick<Failure, 'rank' | 'host' | 'pid' | 'exit' | 'signal' | 'lastStep' | 'error' | 'log'>
-  & { cause?: string; role?: string; isOriginUnknown?: boolean }
+export type Failed = Pick<
+  Failure,
+  'rank' | 'host' | 'pid' | 'exit' | 'signal' | 'lastStep' | 'error' | 'log'
+> & { cause?: string; role?: string; isOriginUnknown?: boolean }
 
 /** One line: who, where, how, how far it had come, and where its output is. */
 export const howItFailed = (failed: Failed): string =>
@@ -16,8 +18,12 @@ export function whoFailed(failed: Failed): string {
   const who = failed.rank < 0 ? 'COMMAND' : `${rolePrefix(failed.role)}rank ${failed.rank}`
   const step = failed.lastStep === null ? 'no metrics logged' : `last step ${failed.lastStep}`
   const how = `${who} on ${failed.host} (pid ${failed.pid}) ${howItLeft(failed)}`
-  const origin = blameOf(failed) === 'peer' ? '; the origin is probably another rank'
-    : failed.isOriginUnknown === true ? '; the origin may be another rank' : ''
+  const origin =
+    blameOf(failed) === 'peer'
+      ? '; the origin is probably another rank'
+      : failed.isOriginUnknown === true
+        ? '; the origin may be another rank'
+        : ''
   return failed.rank < 0 ? how : `${how}, ${step}${origin}`
 }
 

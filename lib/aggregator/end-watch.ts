@@ -1,0 +1,56 @@
+/** Decides when a run is over, by the rules of session/core-session.ts. */
+import type { Entry } from '../ledger/index.ts'
+import { END_POLL_MS } from '../delivery/limits.ts'
+import { ACK_LINGER_MS } from '../session/limits.ts'
+import { mayDrain } from '../session/core-session.ts'
+import { drainFacts } from '../state/session-facts.ts'
+import type { EndRequest } from '../wire/index.ts'
+import type { OpenRun } from './start.ts'
+
+const DERIVED_NOTES = new Set<string | null>(['outbox', 'summary', 'cut'])
+
+export class EndWatch {
+  readonly #run: OpenRun
+  #lastChangeAt: number
+  /** What an exiting trainer has asked for since the last member joined. */
+  #endAfter: EndRequest | null = null
+
+  constructor(run: OpenRun) {
+    this.#run = run
+    this.#lastChangeAt = run.openedAt
+  }
+
+  applied(entry: Entry): void {
+    const kind = entry.type === 'note' ? entry.kind : null
+    // The end waits neither for system metrics, nor for backends, which have a timeout.
+    if (!DERIVED_NOTES.has(kind) && !this.#run.state.isOfAgent(entry)) this.#lastChangeAt = this.#run.clock()
+    if (kind === 'joined') this.#endAfter = null
+  }
+
+  request(endAfter: EndRequest): void {
+    if (this.#endAfter === endAfter || this.#endAfter === 'joined-ranks') return
+    this.#endAfter = endAfter
+    this.#run.life.emit('wake', 0)
+  }
+
+  /** @param agents When one last connected, and whether none is connected or can be. */
+  isDue(now: number, silentBefore: number, agents: { helloAt: number; deserted: boolean }): boolean {
+    const { state, session, options, openedAt, wide, told, life } = this.#run
+    const facts = session.closing ? null : drainFacts(state, silentBefore)
+    if (facts === null) return false
+    // All have left, and somebody waits for the end: it comes when it may, not with the next idle tick.
+    const lingersMs = Math.min(wide ? Infinity : END_POLL_MS, this.#lastChangeAt + ACK_LINGER_MS - now)
+    if (lingersMs > 0 && told === null) life.emit('wake', lingersMs)
+    return mayDrain({
+      ...facts,
+      now,
+      openedAt,
+      wide,
+      closing: options.closing,
+      deserted: agents.deserted,
+      lastChangeAt: this.#lastChangeAt,
+      endAfter: this.#endAfter,
+      helloAt: Math.max(options.alone ? openedAt : -Infinity, agents.helloAt),
+    })
+  }
+}

@@ -1,0 +1,73 @@
+/** The end of a run, and the exit of its aggregator, which may come without that end. */
+import { monotonicMs } from '../base/clock.ts'
+import { messageOf } from '../base/errors.ts'
+import { removeMeeting, removeShared } from '../lock/index.ts'
+import { silentMembers } from '../state/membership/lost.ts'
+import { outcomeOf } from '../state/outcome.ts'
+import type { Ears } from './listen.ts'
+import type { ServedRun } from './services.ts'
+import type { ReplayedRun } from './start.ts'
+
+/** Closes all rows, delivers them, and commits the final status. Returns the exit status of the process. */
+export async function finishRun(run: ServedRun): Promise<number> {
+  const { options, life, committer, session, state, parts, outboxes, status: reporter } = run
+  const deadline = monotonicMs() + options.endMs
+  try {
+    committer.stopGrouping()
+    await session.drain()
+    await closeAllRows(run, deadline)
+    await parts.finish()
+    const endedAt = (reporter.endedAt = run.clock())
+    const { status } = outcomeOf(state)
+    const written = reporter.write()
+    if (run.naming.mayDeliver && written !== null) {
+      await reporter.events.end(written, status)
+      await outboxes.finish(status, options.endMs)
+    }
+    await parts.beforeEnd()
+    await session.end(status, endedAt)
+    await parts.afterEnd(deadline - monotonicMs())
+    life.log(`ended: ${session.last.status}`)
+    return 0
+  } catch (error) {
+    life.log(`cannot finish the run: ${messageOf(error)}; run rankzero sync ${run.won.run}`)
+    return 1
+  }
+}
+
+/** Exits, verdicts on rank conflicts and rewinds come first, because the rows depend on them. */
+async function closeAllRows({ state, committer, clock, parts }: ServedRun, deadline: number): Promise<void> {
+  for (;;) {
+    if (state.timeline.unresolved.size > 0) await parts.rewinder.finishAll(deadline)
+    const now = clock()
+    const notes = [...silentMembers(state, now), ...state.drain(now)]
+    if (notes.length === 0) return
+    for (const note of notes) committer.push(note)
+    await committer.settled()
+  }
+}
+
+/** A start can fail at any stage. */
+export type Acquired = ReplayedRun & Partial<ServedRun & { ears: Ears }>
+
+export function release(run: Acquired): void {
+  const { options, won, life, session } = run
+  const hasEnded = session.state === 'ended'
+  life.close()
+  run.outboxes?.close()
+  won.lockServers?.close()
+  won.uploader?.close()
+  run.parts?.close()
+  run.progress?.clear()
+  if (!life.isFenced) run.status?.write(hasEnded ? 'last' : 'now')
+  // After the status: agents take the closed connection for the sign that it is written.
+  run.ears?.close()
+  // The names of locks and files are the other holder's by now; ours go with the process.
+  if (life.isFenced) return
+  session.release()
+  if (hasEnded) removeMeeting(options.lockDir, won.meeting)
+  if (hasEnded && run.wide === true) removeShared(options.parent, won.meeting)
+  run.fence?.release()
+  run.ledger?.close()
+  won.election.release()
+}

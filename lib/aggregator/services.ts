@@ -1,0 +1,93 @@
+/** Builds what works on an open run, and connects it to the ledger's events. */
+import { Outboxes } from '../delivery/index.ts'
+import { fullDiskIn } from '../ledger/full-disk.ts'
+import { EndWatch } from './end-watch.ts'
+import { Intake } from './intake.ts'
+import { Naming } from './naming.ts'
+import { NodeFiles } from './node-files.ts'
+import { Parts, reportOf } from './parts.ts'
+import { ReplayReporter } from './replay.ts'
+import { Reporter } from './reporter.ts'
+import type { OpenRun } from './start.ts'
+import { prepareUploads } from './storage.ts'
+
+export interface ServedRun extends OpenRun {
+  /** Admits the batches of agents, each exactly once. */
+  intake: Intake
+  /** Deliver closed rows to the backends. */
+  outboxes: Outboxes
+  parts: Parts
+  naming: Naming
+  status: Reporter
+  end: EndWatch
+  /** How far the outboxes have replayed, for `sync`. */
+  progress: ReplayReporter
+}
+
+export function withServices(open: OpenRun): ServedRun {
+  const { options, won, life, state, session, clock, ledger, committer, startedAt } = open
+  const [{ run, dir, meeting, apart, uploader }, { term }] = [won, open.fence]
+  const files = new NodeFiles(dir, reportOf(options, meeting, 'nodes'))
+  prepareUploads(open)
+  const outboxes = new Outboxes(open.backends, {
+    ledger,
+    state,
+    report: life.log,
+    closing: options.closing,
+    held: open.guard.held,
+    noticed: () => life.emit('noticed'),
+    isOnItsWay: (asset) => files.isOnItsWay(asset),
+    expectsFiles: () => files.isBusy || uploader?.numbers.isBusy === true,
+    barrier: () => committer.settled(),
+    // Whoever reads that the run has ended stops waiting, so that comes after the last upload.
+    writeStatus: () => session.state !== 'ended' && status.write(),
+    commit: (body, done) => committer.push({ type: 'note', kind: 'outbox', body, at: clock() }, done),
+  })
+  const shared = { run, dir, meeting, term, files }
+  const context = { ...open, ...shared, outboxes, uploader, report: life.log }
+  const parts = new Parts(options, { ...context, status: () => status.current() })
+  const [naming, end] = [new Naming(open), new EndWatch(open)]
+  const intake = new Intake(
+    {
+      ...shared,
+      apart,
+      startedAt,
+      ledger: ledger.id,
+      forking: parts.forking,
+      diagnosis: parts.diagnosis,
+      key: () => session.last.key,
+      state: () => session.state,
+      open: () => session.state === 'live' || session.state === 'refused',
+      tell: (time) => open.told?.tell(time),
+      requestEnd: (endAfter) => end.request(endAfter),
+    },
+    state,
+    committer,
+    life.log,
+  )
+  const status: Reporter = new Reporter(open, { intake, outboxes, parts, naming })
+  const progress = new ReplayReporter(options, won)
+  return subscribed({ ...open, intake, outboxes, parts, naming, status, end, progress })
+}
+
+function subscribed(run: ServedRun): ServedRun {
+  const { life, parts, status, end, outboxes } = run
+  life.on('applied', (entry, batch) => {
+    parts.applied(entry, batch)
+    status.changed()
+    end.applied(entry)
+  })
+  life.on('fault', (why) => {
+    status.fault = why
+    status.changed()
+    if (fullDiskIn(why) !== null) parts.diskFull()
+  })
+  life.on('noticed', () => {
+    status.changed()
+    parts.announceDelivery()
+  })
+  life.on('keyInDoubt', (why) => {
+    if (why !== '') outboxes.interrupt(why)
+  })
+  return run
+}

@@ -1,0 +1,153 @@
+/** The start of an aggregator: it replays the ledger, claims the run key and opens the ledger for writing. */
+import { hostname } from 'node:os'
+import { isGuestDir } from '../base/bucket-dir.ts'
+import { forwardClock, ToldClock } from '../base/clock.ts'
+import { messageOf } from '../base/errors.ts'
+import { setSegmentsAside } from '../indexer/staging.ts'
+import { fullDiskIn } from '../ledger/full-disk.ts'
+import { isNetwork, type Ledger } from '../ledger/index.ts'
+import { Lifetime } from './lifetime.ts'
+import { Session, type SessionNote } from '../session/index.ts'
+import type { State } from '../state/index.ts'
+import { Committer } from './commit.ts'
+import { reportFailedStart } from './disk-fault.ts'
+import { KeyGuard } from './key-guard.ts'
+import { createRun, type Fence, loadFor, type Served, takeFence } from './open.ts'
+import type { AggregatorOptions } from './options.ts'
+import { restore, type Restored } from './replay.ts'
+
+/** A run whose election this process has won. Nothing has been written yet. */
+export interface ReplayedRun extends Restored {
+  options: AggregatorOptions
+  life: Lifetime
+  session: Session
+  guard: KeyGuard
+  /** Never before the ledger's last entry: a clock that was set back must not stretch the waits of a run. */
+  clock: () => number
+  /** The source of `clock` for a relay's copy of a run. */
+  told: ToldClock | null
+  openedAt: number
+}
+
+/** A run that only this process can write. */
+export interface FencedRun extends ReplayedRun {
+  ledger: Ledger
+  fence: Fence
+}
+
+export interface OpenRun extends FencedRun {
+  committer: Committer
+  startedAt: number
+  /** Other nodes may take part. */
+  wide: boolean
+}
+
+export async function replayRun(options: AggregatorOptions, served: Served): Promise<ReplayedRun> {
+  // Backends are given the guard before there is a session, and first ask it once there is one.
+  const guard: KeyGuard = new KeyGuard(
+    () => session,
+    () => options.closing,
+  )
+  const restored = await restore(options, served, await loadFor(options, served), guard)
+  const [{ won, state, latest, backends }, { usual }] = [restored, options]
+  const life = new Lifetime(options.tell)
+  const told = options.time == null ? null : new ToldClock(Math.max(latest, options.time))
+  const clock = told?.now ?? forwardClock(latest)
+  const session: Session = new Session(
+    {
+      ...options,
+      ...won,
+      job: options.job ?? won.meeting,
+      project: options.project ?? usual.project ?? 'default',
+      name: options.name ?? usual.name ?? won.run,
+      domains: backends.flatMap(({ domain }) => domain ?? []),
+      commit: (body) => new Promise((done) => void life.emit('sessionNote', body, done)),
+      elsewhere: won.uploader?.claim,
+      waiting: (holder) => options.tell({ waiting: holder }),
+      unsure: (why) => {
+        guard.changed(why, life.log)
+        life.emit('keyInDoubt', why)
+      },
+    },
+    'state' in state.session ? (state.session as unknown as SessionNote) : null,
+  )
+  return { ...restored, options, life, session, guard, clock, told, openedAt: clock() }
+}
+
+/** Null if there is nothing to take over, or another aggregator works in the run directory. */
+export async function claimRun(run: ReplayedRun): Promise<FencedRun | null> {
+  const { options, session, won } = run
+  if (options.adopt && session.state === 'ended') return null
+  await won.uploader?.verify()
+  await session.claim(isGuestDir(won.dir) ? null : (options.key ?? options.usual.key))
+  if (won.ledger !== null) await won.uploader?.take(won.ledger)
+  const ledger = won.ledger ?? createRun(won, options.lockDir)
+  let fence: Fence | null = null
+  try {
+    fence = takeFence(won, ledger)
+    return fence && { ...run, ledger, fence }
+  } finally {
+    if (fence === null) ledger.close()
+  }
+}
+
+export function openForWriting(fenced: FencedRun): OpenRun {
+  const { options, won, life, ledger, state, clock, openedAt, chosen: backends } = fenced
+  const { run, dir, meeting, apart, lockServers } = won
+  life.logInto(dir)
+  options.remarks.forEach(life.log)
+  try {
+    if (won.ledger === null) options.created?.(run, meeting)
+  } catch (error) {
+    life.log(`a requeue of this Slurm job will start a new run: ${messageOf(error)}`)
+  }
+  const startedAt = Number(ledger.meta()['startedAt'] ?? openedAt)
+  // Whoever starts a successor need not know that ranks of other nodes are there.
+  const wide = options.wide || ledger.meta()['wide'] === 'true'
+  const meta = { run, meeting, startedAt, wide, apart, backends, lockServers: lockServers?.urls ?? '' }
+  for (const [key, value] of Object.entries(meta)) ledger.setMeta(key, String(value))
+  const apply: State['apply'] = (entry, batch) => {
+    state.apply(entry, batch)
+    life.emit('applied', entry, batch)
+  }
+  const committer = new Committer(
+    ledger,
+    apply,
+    (why) => onFault(fenced, why),
+    (why) => life.leave(why),
+  )
+  committer.isPaced = isNetwork(dir) && !options.closing
+  life.on('sessionNote', (body, done) =>
+    committer.push({ type: 'note', kind: 'session', body, at: clock() }, done),
+  )
+  return { ...fenced, committer, startedAt, wide }
+}
+
+function onFault({ life, options, won }: FencedRun, fault: string): void {
+  life.log(
+    fault === ''
+      ? 'the ledger is writable again'
+      : `cannot write to the ledger: ${fault}; agents keep their data`,
+  )
+  life.emit('fault', fault)
+  if (fullDiskIn(fault) === null || life.isAnswered) return
+  // The start goes on when there is space again, but training must not wait for that.
+  reportFailedStart(options, won, new Error(fault))
+  life.answer({ error: { code: 'LEDGER', message: fault, remedy: `free space in ${won.dir}` } })
+}
+
+/** The first entries of this aggregator: what it found missing, and its term. */
+export function beginTerm({ options, won, life, committer, fence, openedAt: at }: OpenRun): void {
+  const { aside, gap, dir } = won
+  if (aside !== null) {
+    life.log(`moved the unreadable ledger to ${aside.file}: ${aside.why}; starting a new ledger`)
+    committer.push({ type: 'note', kind: 'aside', body: aside, at })
+  }
+  if (gap !== null) {
+    // They may be the only copy of the missing points.
+    setSegmentsAside(dir, `.incomplete-${at}`)
+    committer.push({ type: 'note', kind: 'gap', body: gap, at })
+  }
+  const body = { term: fence.term, host: hostname(), supervised: options.supervised }
+  committer.push({ type: 'note', kind: 'term', body, at })
+}
