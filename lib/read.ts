@@ -9,8 +9,10 @@ import { hasLedger } from './ledger/bucket-head.ts'
 import { dirToRead } from './base/bucket-dir.ts'
 import { readStatus } from './ledger/run-directory.ts'
 import { refreshRun, sourceOfRun } from './ledger/source.ts'
+import type { RunEvent } from './query/follow/events.ts'
 import { callerProject } from './reader/artifacts/open.ts'
 import { Artifacts } from './reader/artifacts/reader.ts'
+import { followRun, type FollowOptions } from './reader/follow.ts'
 import { lookAt, type ShownStatus } from './reader/live-status.ts'
 import { findRun, listRuns, noRuns, type FoundRun } from './reader/find-run.ts'
 import { limitOf, queryEntries, type RunQuery } from './reader/core-run-query.ts'
@@ -50,6 +52,8 @@ export type { Pushed, RemoteArtifacts } from './reader/artifacts/remote.ts'
 export { RankzeroError } from './base/errors.ts'
 export type { MergedHistogram } from './query/counts.ts'
 export type { Finding, FindingKind, FindingLevel, Goodput, Stack, StackFrame } from './record/diagnosis.ts'
+export type { RemovedRows, RunEvent } from './query/follow/events.ts'
+export type { FollowOptions } from './reader/follow.ts'
 export type { RunQuery } from './reader/core-run-query.ts'
 export type { ShownStatus } from './reader/live-status.ts'
 export type { TextRecord } from './query/streams/texts.ts'
@@ -354,6 +358,15 @@ export class RunReader {
   }
 
   /**
+   * Iterates over the run's events until it ends. At `end`, the events applied in order equal `rows()`.
+   * @param options The metrics, a cursor to continue after, and an abort signal.
+   * @throws RankzeroError `DAMAGED` if the history up to the cursor was lost.
+   */
+  follow(options: FollowOptions = {}): AsyncGenerator<RunEvent, void> {
+    return followRun({ run: this.id, dir: this.dir }, options, warnOfDamage)
+  }
+
+  /**
    * Selects logged lines in order of arrival. Each has `role`, `rank`, `line`, `time` (ms since the epoch)
    * and `stream` (`stdout`, `stderr`, or null for `run.text()`).
    * @param options.rank Include only this rank.
@@ -446,5 +459,7 @@ const tableOptionsOf = (
 /** What is wrong with a ledger is told as Node tells warnings: the rest of it can be read. */
 const optionsFor = (metric: Metrics | undefined): Options => ({
   ...metric === undefined ? {} : { metric },
-  damaged: (what) => process.emitWarning(`rankzero: damaged: ${what}`),
+  damaged: warnOfDamage,
 })
+
+const warnOfDamage = (what: string): void => process.emitWarning(`rankzero: damaged: ${what}`)

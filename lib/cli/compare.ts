@@ -19,7 +19,7 @@ import { findRun, type FoundRun } from '../reader/find-run.ts'
 import { readRun } from '../reader/run-summary.ts'
 import { Viewer } from '../reader/status-watcher.ts'
 import { DEFAULT_ROLE, globToRegExp } from '../record/index.ts'
-import { command, dirOf, type Exit, type Shared } from './define.ts'
+import { command, dirOf, type Exit, repeated, type Shared } from './define.ts'
 import { brief, table } from './io/output.ts'
 import { streamSink } from './io/sink.ts'
 
@@ -68,7 +68,7 @@ export const compareCommand = (exit: Exit): Command =>
       '--metric <GLOB>',
       'Compare only metrics and summary values that match GLOB; ' +
         'repeatable (default: all but sys/*, torch/* and time/*)',
-      (glob, globs: string[] | undefined) => [...(globs ?? []), glob],
+      repeated,
     )
     .option('--tolerance <X>', 'Ignore absolute differences up to X (default: 0)')
     .option(

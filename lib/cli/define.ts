@@ -23,6 +23,9 @@ export function command(name: string): Command {
 export const dirOf = (flags: Shared): string =>
   dirToRead(findSetting('dir', { ...commandSources(), flags: { dir: flags.dir } }).value)
 
+/** Collects the values of an option that may be given several times. */
+export const repeated = (value: string, earlier: string[] = []): string[] => [...earlier, value]
+
 export function bare(name: string): Command {
   return new Command(name).exitOverride().configureOutput({ writeErr: () => {} })
     .helpOption('-h, --help', 'Show this help').showHelpAfterError(false).allowExcessArguments(false)

@@ -31,6 +31,8 @@ export interface ReadOptions {
   metric?: string | readonly string[]
   /** Exact names, as `seriesOf` gives them. They take the place of `metric`. */
   series?: readonly string[]
+  /** Takes the place of both. */
+  isWanted?: (metric: Metric) => boolean
   /** Only metrics of this role. */
   role?: string
   /** Only steps from the first to the last, inclusive. */
@@ -94,10 +96,11 @@ export class HistoryReader {
   /** The last entry in `#tail`. It differs from the state's if the newest snapshot is unusable. */
   #counted: number
 
-  constructor(ledger: Ledger) {
+  /** @param upTo The state starts at this position or before it. */
+  constructor(ledger: Ledger, upTo = Infinity) {
     this.#ledger = ledger
     // Nobody asks for the newest row here.
-    this.state = restoreReadState(ledger, { shownMax: 0 }, false)
+    this.state = restoreReadState(ledger, { shownMax: 0, accept: ({ pos }) => pos <= upTo }, false)
     const segments = openDerived(ledger)?.section(SEGMENTS)
     this.#counted = segments?.pos ?? 0
     this.#tail = new TailIndex(this.#counted + 1)
@@ -213,11 +216,11 @@ export function entriesOf(history: History, options: ReadOptions): number {
 }
 
 /** By name, then role. */
-function wantedOf({ metrics, systems }: History, options: ReadOptions): Metric[] {
+export function wantedOf({ metrics, systems }: History, options: ReadOptions): Metric[] {
   const { metric, role, series, unmatched } = options
   const globs = metric === undefined ? null : [metric].flat().map(globToRegExp)
   const all = [...metrics.list, ...systems.list].filter((one) => role === undefined || one.role === role)
-  const wanted = all.filter((one) => series?.includes(seriesOf(metrics, one))
+  const wanted = all.filter((one) => options.isWanted?.(one) ?? series?.includes(seriesOf(metrics, one))
     ?? (globs === null ? !one.name.startsWith('sys/') : globs.some((glob) => glob.test(one.name))))
   if (wanted.length === 0) unmatched?.(all.map(({ name }) => name))
   return wanted.sort((a, b) => (a.name === b.name ? compareRoles(a.role, b.role) : a.name < b.name ? -1 : 1))

@@ -57,3 +57,7 @@ export const STATUS_LIVE_MS = 30_000
 export const STEP_SPAN_ENTRIES_MAX = 8192
 /** An edit waits this long (ms) for other edits of the same run, each of which syncs one small file. */
 export const EDIT_LOCK_MS = 15_000
+/** Rows that `follow()` holds at a time, as objects of about 0.5 kB each. */
+export const FOLLOW_ROWS = 32_768
+/** Separate ranges of steps that it reads for one metric. Each takes a pass over the newest entries. */
+export const FOLLOW_RANGES_MAX = 4

@@ -44,3 +44,9 @@ export const CONSOLE_SORT_CHARS_MAX = 16 * 2 ** 20
 export const CONSOLE_ITEM_CHARS = 256
 /** Lines that `console` holds at once for other ranks to print the same. */
 export const CONSOLE_READ_LINES_MAX = 40_000
+/** `follow()` looks for new ledger entries this often (ms), so that a closed row arrives within a second. */
+export const FOLLOW_POLL_MS = 200
+/** It reads the status, which may be large, this often (ms), to notice an interrupted run. */
+export const FOLLOW_STATUS_MS = 2000
+/** After so many events, its caller's timers and abort signal get a turn. */
+export const FOLLOW_TURN_EVENTS = 4096

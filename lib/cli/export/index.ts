@@ -1,4 +1,4 @@
-import type { Command } from 'commander'
+import { Option, type Command } from 'commander'
 import { resolve } from 'node:path'
 import { RankzeroError } from '../../base/errors.ts'
 import { count, progress, say } from '../../base/terminal.ts'
@@ -6,7 +6,7 @@ import { csvLine } from '../../record/csv.ts'
 import { printable } from '../../base/printable.ts'
 import type { Table } from '../../query/tables/core-table.ts'
 import { stepsOfFlags, type StepSelection } from '../../query/tables/step-options.ts'
-import { command, dirOf, type Shared } from '../define.ts'
+import { command, dirOf, repeated, type Shared } from '../define.ts'
 import { COUNTS, countsAsLines, type Counts } from './counts.ts'
 import { noMatch } from './no-match.ts'
 import { findRun } from '../../reader/find-run.ts'
@@ -17,7 +17,7 @@ interface Flags extends Shared {
   histograms?: true
   confusions?: true
   format?: string
-  metric?: string
+  metric?: string[]
   role?: string
   by?: string
   steps?: string
@@ -25,6 +25,9 @@ interface Flags extends Shared {
   withX?: true
   out?: string
   json?: true
+  follow?: true
+  cursor?: string
+  untilEof?: true
 }
 
 const FORMATS = ['jsonl', 'csv', 'parquet'] as const
@@ -69,19 +72,26 @@ export const exportCommand = (): Command => command('export')
   .option('--confusions', 'Export confusion matrices merged over all ranks, one per name and step')
   .option('--format <F>', 'Output format: jsonl, csv or parquet', 'jsonl')
   .option('--json', 'Same as --format jsonl')
-  .option('--metric <GLOB>', 'Export only metrics that match GLOB; * also matches / (default: all but sys/)')
+  .option('--metric <GLOB>',
+    'Export only metrics that match GLOB; * also matches /; repeatable (default: all but sys/)', repeated)
   .option('--role <NAME>', 'Export only the rows or points of this role')
   .option('--by <DIM>', 'Export one row per coordinate of this mesh dimension, in a column of that name')
   .option('--steps <A:B>', 'Export only steps A to B, both included; A: and :B leave an end open')
   .option('--samples <N>', 'Export at most N steps per metric, evenly spread and including the extremes')
   .option('--with-x', 'Add the columns x and stepMetric, for the x axis that define() declared')
   .option('--out <FILE>', 'Write to FILE atomically; - for stdout')
+  .addOption(new Option('--follow', 'Print row, rewind, finding and end events until the run ends')
+    .conflicts(['points', ...COUNTS, 'role', 'by', 'steps', 'samples', 'withX', 'out']))
+  .addOption(new Option('--cursor <C>', 'With --follow, continue after the event that has this cursor'))
+  // For Python, which may be killed while no event is due.
+  .addOption(new Option('--until-eof').hideHelp())
   .addHelpText('after', HELP)
   .action(async (run: string, flags: Flags) => {
     const format = flags.json === true ? 'jsonl' : FORMATS.find((one) => one === (flags.format ?? 'jsonl'))
     if (format === undefined) {
       throw new RankzeroError('USAGE', `--format is '${flags.format}'`, 'specify jsonl, csv or parquet')
     }
+    if (flags.follow === true || flags.cursor !== undefined) return follow(run, format, flags)
     const counts = countsOf(flags)
     if (format !== 'jsonl' && counts !== null) {
       throw new RankzeroError('USAGE', `--${counts} cannot be exported as ${format}`, 'omit --format')
@@ -111,6 +121,14 @@ export const exportCommand = (): Command => command('export')
     await exportRun(found.dir, { points, counts, format, metric, role, by, x, ...selection }, sink)
   })
 
+async function follow(run: string, format: Format, flags: Flags): Promise<void> {
+  if (flags.follow !== true) throw new RankzeroError('USAGE', '--cursor needs --follow', 'add --follow')
+  if (format !== 'jsonl') throw new RankzeroError('USAGE', '--follow prints only jsonl', 'omit --format')
+  if (flags.untilEof === true) process.stdin.on('end', () => process.exit(0)).resume()
+  const { printEvents } = await import('./follow.ts')
+  await printEvents(findRun(dirOf(flags), run), { metrics: flags.metric, cursor: flags.cursor })
+}
+
 /** Null: rows or points. */
 function countsOf(flags: Flags): Counts | null {
   const [what, more] = (['points', ...COUNTS] as const).filter((one) => flags[one] === true)
@@ -126,7 +144,7 @@ interface Wanted extends StepSelection {
   /** In place of rows and points. */
   counts: Counts | null
   format: Format
-  metric?: string
+  metric?: string[]
   role?: string
   by?: string
   x?: boolean
@@ -145,14 +163,13 @@ async function exportRun(
       read: (entries: number) => line.show(`rankzero: ${count(entries)} batches read`),
       unmatched: (names: readonly string[]) => {
         line.clear()
-        say(printable(noMatch(metric, names, 'metric', role)))
+        for (const glob of metric ?? [undefined]) say(printable(noMatch(glob, names, 'metric', role)))
       },
     }
     const told = (written: number): void =>
       line.show(`rankzero: ${count(written)} ${points ? 'points' : 'rows'} written`)
-    const names = metric === undefined ? undefined : [metric]
     const tables = counts === null ? (points ? pointTables : rowTables)(ledger, options) : []
-    const parts = counts !== null ? countsAsLines(ledger, counts, names)
+    const parts = counts !== null ? countsAsLines(ledger, counts, metric)
       : format === 'parquet' ? asParquet(tables, told) : asLines(tables, format, told)
     for await (const data of parts) {
       const full = sink.write(data)

@@ -4,7 +4,7 @@ import os
 import warnings
 from math import inf
 from time import monotonic
-from typing import Any, Dict, Iterable, List, Optional, Tuple, Union
+from typing import Any, Dict, Generator, Iterable, List, Optional, Tuple, Union
 
 from ._base.texts import as_native
 from ._logger.ended_runs import wait_until_readable
@@ -13,6 +13,7 @@ from ._reader.counts import Confusion, Histogram
 from ._reader.dataframes import library
 from ._reader.display import facts_html, last_values, rows_html
 from ._reader.findings import Finding as Finding
+from ._reader.follow import events_of
 from ._reader.frames import ask_each, ask_json, ask_packed, ask_table
 from ._reader.manage import change
 from ._reader.run_list import PackedRuns
@@ -195,6 +196,21 @@ class RunReader:
         """
         return ask_table(["--what", "points", *_options(metric), *_of_rank(rank), *_of_role(role),
                           *step_options(steps, samples), *_with_x(x), "--", self.dir])
+
+    def follow(
+        self, metrics: Optional[Metrics] = None, cursor: Optional[str] = None
+    ) -> Generator[Dict[str, Any], None, None]:
+        """Yields the run's events until it ends: dicts whose `type` is `row`, `rewind`, `finding` or `end`.
+
+        Args:
+            metrics: The metrics, as in `rows`.
+            cursor: The `cursor` of the event to continue after.
+
+        Raises:
+            RankzeroError: `DAMAGED` if the history up to the cursor was lost.
+        """
+        after = [] if cursor is None else ["--cursor=%s" % cursor]
+        return events_of([*_options(metrics), *after, "--", self.dir])
 
     def texts(self, rank: Optional[int] = None, role: Optional[str] = None) -> Table:
         """Returns the logged lines of text in order of arrival. The column `time` is when they were logged.

@@ -88,6 +88,15 @@ export function changesSince(ledger: Ledger, marks: Marks | null, history: Histo
   return (family) => comparison.of(family)
 }
 
+/** The lowest step to which a recent launch was rewound since the marks; Infinity if none was. */
+export function rewoundSince(marks: Marks, family: Family): number {
+  const id = family.metrics[0]?.id ?? -1
+  const old = marks.families.find(({ metrics }) => metrics.some(([first, last]) => first <= id && id <= last))
+  return Object.entries(familyMark(family).limits)
+    .filter(([pass, limit]) => limit < (old?.limits[pass] ?? Infinity))
+    .reduce((lowest, [, limit]) => Math.min(lowest, limit), Infinity)
+}
+
 class Comparison {
   readonly #ledger: Ledger
   readonly #marks: Marks

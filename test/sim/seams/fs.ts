@@ -105,7 +105,9 @@ export function statSync(path: string, { throwIfNoEntry = true } = {}): Facts | 
   return undefined
 }
 
-export const existsSync = (path: string): boolean => diskOf(path).exists(path)
+/** base/platform.ts asks for the first two when it is loaded. */
+export const existsSync = (path: string): boolean =>
+  path === '/proc/self/status' || path === '/dev/shm' || diskOf(path).exists(path)
 
 export function rmSync(path: string, options: { force?: boolean } = {}): void {
   step()

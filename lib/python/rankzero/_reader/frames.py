@@ -12,7 +12,7 @@ import warnings
 from contextlib import suppress
 from itertools import chain
 from threading import Thread
-from typing import IO, Any, Dict, Iterator, List, NamedTuple, Tuple
+from typing import IO, Any, Dict, Iterator, List, NamedTuple, Optional, Tuple
 
 from .._base.find_command import cli_of
 from .._base.texts import encodable
@@ -83,7 +83,7 @@ def _ask(arguments: List[str]) -> Iterator[Frame]:
     argv = [*command_of("read runs"), "columns", *map(encodable, arguments)]
     said: List[bytes] = []
     is_whole = False
-    with _start(argv) as process:
+    with start_command(argv, subprocess.PIPE) as process:
         assert process.stdout is not None and process.stderr is not None
         # In a thread, as the command waits while nobody takes what it says.
         listener = Thread(target=lambda stream: said.append(stream.read()), args=(process.stderr,))
@@ -119,10 +119,11 @@ def command_of(what: str) -> List[str]:
     return cli
 
 
-def _start(argv: List[str]) -> "subprocess.Popen[bytes]":
+def start_command(argv: List[str], stderr: Optional[int]) -> "subprocess.Popen[bytes]":
+    """With pipes for stdin and stdout, and in a session of its own, which Ctrl-C does not reach."""
     try:
         process = subprocess.Popen(
-            argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0,
+            argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=stderr, start_new_session=True,
         )
     except OSError as error:
         raise RankzeroError(

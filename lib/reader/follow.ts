@@ -1,0 +1,75 @@
+/** `follow()` and `export --follow`. It only reads the run directory, so the job never waits for it. */
+import { setImmediate, setTimeout } from 'node:timers/promises'
+import { existsSync } from 'node:fs'
+import { monotonicMs } from '../base/clock.ts'
+import { RankzeroError } from '../base/errors.ts'
+import { hasLedger } from '../ledger/bucket-head.ts'
+import { inodeOf } from '../ledger/run-directory.ts'
+import { ledgerPath } from '../ledger/run-paths.ts'
+import { refreshRun } from '../ledger/source.ts'
+import type { RunEvent } from '../query/follow/events.ts'
+import { Follower } from '../query/follow/follower.ts'
+import { openToRead } from '../query/index.ts'
+import type { FoundRun } from './find-run.ts'
+import { FOLLOW_POLL_MS, FOLLOW_STATUS_MS, FOLLOW_TURN_EVENTS } from './limits.ts'
+import { lookAt } from './live-status.ts'
+
+/** Options of `follow()`. */
+export interface FollowOptions {
+  /** Names or patterns, as in `rows()`. Defaults to all but `sys/*`. */
+  metrics?: string | readonly string[] | undefined
+  /** The `cursor` of the event to continue after. */
+  cursor?: string | undefined
+  /** Ends the iteration, which then throws the signal's reason. */
+  signal?: AbortSignal | undefined
+}
+
+/** @param warn Called once for each damage of the ledger. */
+export async function* followRun(
+  found: FoundRun,
+  { metrics, cursor: given, signal }: FollowOptions,
+  warn: (what: string) => void,
+): AsyncGenerator<RunEvent, void> {
+  const warned = new Set<string>()
+  const damaged = (what: string): void => {
+    if (!warned.has(what)) warn(what)
+    warned.add(what)
+  }
+  let [cursor, count] = [given, 0]
+  // A resume from a bucket, or the repair of a deleted directory, replaces the ledger's file.
+  for (;;) {
+    while (!hasLedger(found.dir) && !['ended', 'interrupted'].includes(stateOf(found))) await pause(signal)
+    const [inode, ledger] = [inodeOf(ledgerPath(found.dir)), openToRead(found.dir)]
+    try {
+      const follower = new Follower(ledger, { metric: metrics, damaged }, cursor)
+      for (let lookedAt = -Infinity; inodeOf(ledgerPath(found.dir)) === inode; await pause(signal)) {
+        refreshRun(found.dir)
+        const looks = follower.hasEnded || monotonicMs() - lookedAt >= FOLLOW_STATUS_MS
+        if (looks) lookedAt = monotonicMs()
+        const events = follower.read(looks ? stateOf(found) : 'live')
+        let next = events.next()
+        for (; next.done !== true; next = events.next()) {
+          if (++count % FOLLOW_TURN_EVENTS === 0) await setImmediate()
+          signal?.throwIfAborted()
+          cursor = next.value.cursor
+          yield next.value
+        }
+        if (next.value) return
+      }
+    } finally {
+      ledger.close()
+    }
+  }
+}
+
+function stateOf(found: FoundRun): string {
+  if (!existsSync(found.dir)) {
+    throw new RankzeroError('NO_SUCH_RUN', `${found.dir} was deleted or moved`, 'find it with rankzero runs')
+  }
+  const { state, incomplete } = lookAt(found)
+  // The ledger of an incomplete copy never reaches the end that its status shows.
+  return state === 'ended' && incomplete !== undefined ? 'interrupted' : state
+}
+
+const pause = (signal: AbortSignal | undefined): Promise<void> =>
+  setTimeout(FOLLOW_POLL_MS, undefined, { signal }).catch(() => signal?.throwIfAborted())
