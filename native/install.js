@@ -7,6 +7,7 @@ import { copyFileSync, existsSync, mkdirSync, readFileSync, realpathSync, rmSync
 import { isBuiltin } from 'node:module'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { withoutNpmTarget } from './npm-environment.js'
 import { tell } from './tell.js'
 
 const here = dirname(fileURLToPath(import.meta.url))
@@ -32,12 +33,6 @@ function headersPrefix() {
   return abi === process.versions.modules ? prefix : null
 }
 
-/** What the npm above us was told to install, and where, is not meant for the one that we start. */
-const NOT_FOR_OURS = new RegExp(`^npm_config_(${[
-  'global', 'location', 'prefix', 'local_prefix', 'workspaces?', 'include_workspace_root', 'dry_run', 'omit',
-  'only', 'package_lock', 'package_lock_only', 'install_strategy', 'install_links',
-].join('|')})$`, 'i')
-
 /**
  * better-sqlite3 compiles with -O3 and SQLite's extensions, which takes four times as long. rankzero uses no
  * extension, and stores large blobs, whose cost is in system calls. The user's own flags come last and win.
@@ -49,7 +44,7 @@ function compilerFlags({ CFLAGS = '', CXXFLAGS = '' }) {
 }
 
 function npmEnvironment() {
-  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !NOT_FOR_OURS.test(name)))
+  const env = withoutNpmTarget(process.env)
   const prefix = headersPrefix()
   // Without them node-gyp downloads some.
   const headers = prefix === null ? {} : { npm_config_nodedir: prefix }

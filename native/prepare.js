@@ -3,8 +3,9 @@
  * the clone, and when it packs it.
  */
 import { spawnSync } from 'node:child_process'
-import { readdirSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { withoutNpmTarget } from './npm-environment.js'
 
 const root = join(import.meta.dirname, '..')
 /** Besides lib/. The last is written by each `npm install`: libraries are part of what is built. */
@@ -24,6 +25,11 @@ function isBuilt() {
 if (process.platform === 'win32') {
   console.error('rankzero: cannot be built on Windows. Install it in WSL')
   process.exitCode = 1
+} else if (!existsSync(join(root, 'node_modules/rolldown')) && !process.env.RANKZERO_PREPARING) {
+  // `npm install ../rankzero` and `npm pack` install nothing into a checkout. `npm ci` calls us again.
+  const env = { ...withoutNpmTarget(process.env), RANKZERO_PREPARING: '1' }
+  const words = ['ci', '--include=dev', '--no-audit', '--no-fund']
+  process.exitCode = spawnSync('npm', words, { cwd: root, env, stdio: ['ignore', 2, 2] }).status ?? 1
 } else if (!isBuilt()) {
   const { status } = spawnSync('npm', ['run', 'build'], { cwd: root, stdio: 'inherit' })
   process.exitCode = status ?? 1

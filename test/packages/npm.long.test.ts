@@ -129,6 +129,8 @@ describe.each(['cjs', 'esm'])('a bundle in the format %s', (format) => {
 })
 
 it('the guide gives the output that it shows', async () => {
+  // As after `npm init -y`.
+  writeFileSync(join(place.root, 'package.json'), '{ "type": "commonjs" }')
   const blocks = blocksOf('docs/guide/node.md')
   for (const { text } of blocks.filter(({ language }) => language !== 'console')) {
     writeFileSync(join(place.root, FILE_NAME.exec(text)![1]!), text)
@@ -146,8 +148,8 @@ it('the guide gives the output that it shows', async () => {
   expect(place.rows('threads', '--metric', 'reward')).toMatchObject([{ value: 1.5, count: 2 }])
 
   const flags = ['--strict', '--module', 'nodenext', '--target', 'es2022', '--types', 'node']
-  ok(await place.run([toolOf('tsc'), ...flags, '--skipLibCheck', 'typed.ts']))
-  ok(await place.run([process.execPath, 'typed.js']))
+  ok(await place.run([toolOf('tsc'), ...flags, '--skipLibCheck', 'typed.mts']))
+  ok(await place.run([process.execPath, 'typed.mjs']))
   await until('the end of the run', 60_000, () => place.picture()?.status === 'finished')
   expect(values()).toEqual([10])
 })
