@@ -7,7 +7,7 @@ import { processBundles } from './lib/cli/processes/bundle.js'
 import { pageBundle } from './lib/ui/page/bundle.js'
 
 const ENTRIES = [
-  'index', 'read', 'cli/drill/trainer',
+  'index', 'read', 'launch', 'cli/drill/trainer',
   // What tests and benchmarks use in processes of their own.
   'agent/index', 'aggregator/commit', 'artifact/registry', 'state/index', 'aggregator/intake', 'journal/index',
   'journal/process', 'launch/pipes', 'ledger/index', 'ledger/ledger', 'ledger/lockdb', 'daemon/spawn',
@@ -28,7 +28,7 @@ const publicEntries = {
   generateBundle() {
     const emit = (fileName, source) => this.emitFile({ type: 'asset', fileName, source })
     emit('types/package.json', '{ "type": "commonjs" }\n')
-    for (const name of ['index', 'read']) {
+    for (const name of ['index', 'read', 'launch']) {
       emit(`${name}.cjs`, `module.exports = require('./${name}.js')\n`)
       for (const kind of ['ts', 'cts']) emit(`${name}.d.${kind}`, `export * from './types/${name}.js'\n`)
     }

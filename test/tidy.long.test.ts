@@ -21,7 +21,7 @@ const ORDER = [
   'base', 'rank', 'record', 'diagnosis', 'http', 'config', 'journal', 'daemon', 'ledger', 's3', 'artifact',
   'logger', 'wire', 'lock', 'transport', 'agent', 'backend', 'session', 'state', 'derived', 'query',
   'delivery', 'fork', 'indexer', 'bucket', 'aggregator', 'reader', 'read.ts', 'importer', 'ui', 'launch',
-  'relay', 'cli', 'index.ts',
+  'launch.ts', 'relay', 'cli', 'index.ts',
 ]
 /** The only rooms that may name a library; every library that lib/ uses is here. */
 const LIBRARIES: Record<string, string[]> = {
@@ -300,9 +300,9 @@ describe('the source keeps its laws', () => {
     const listed = [...page.matchAll(/^\| `([a-z0-9]+)\/` \|/gm)].map((found) => found[1]!)
     expect(listed).toEqual([...ORDER.filter((room) => !room.endsWith('.ts')), 'python'])
   })
-  test('only the two entry points are loose files of lib/', () => {
+  test('only the entry points are loose files of lib/', () => {
     expect(lib.map(({ path }) => roomOf(path)).filter((room) => room.includes('.')).sort())
-      .toEqual(['index.ts', 'read.ts'])
+      .toEqual(['index.ts', 'launch.ts', 'read.ts'])
   })
   test('no file imports itself through others', () => { expect(importCycles(lib)).toEqual([]) })
   test('each library has its room', () => { expect(libraryRooms(lib)).toEqual([]) })

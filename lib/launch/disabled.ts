@@ -8,14 +8,18 @@ import { whyNotRunnable } from './runnable.ts'
 import { listen, type Heard } from './signals.ts'
 import { Workers } from './workers.ts'
 
+/** The script still imports the client, and a tracker that is taken over must not reach its server. */
+export function disabledEnv({ env, take, pythonPath }: SuperviseOptions): NodeJS.ProcessEnv {
+  const paths = [take.length > 0 && takerDir(), env['PYTHONPATH'], pythonPath && pythonDir()]
+  return { ...env, RANKZERO_DIAGNOSIS: '0', PYTHONPATH: paths.filter(Boolean).join(delimiter) }
+}
+
 /** Returns the exit status of COMMAND. */
 export async function runDisabled(options: SuperviseOptions): Promise<number> {
-  const { command, nproc, onFailure, take, pythonPath } = options
+  const { command, nproc, onFailure } = options
   const missing = whyNotRunnable(command, options.env)
   if (missing !== null) throw missing
-  // The script still imports the client, and a tracker that is taken over must not reach its server.
-  const paths = [take.length > 0 && takerDir(), options.env['PYTHONPATH'], pythonPath && pythonDir()]
-  const env = { ...options.env, RANKZERO_DIAGNOSIS: '0', PYTHONPATH: paths.filter(Boolean).join(delimiter) }
+  const env = disabledEnv(options)
   const port = nproc === null ? 0 : await freePort()
   const heard = ({ passOn, again }: Heard): void => {
     if (passOn) workers.terminate()

@@ -11,6 +11,7 @@
  * It does not decide how the run ended (session/core-status.ts) and moves no point.
  */
 import { constants, hostname, networkInterfaces } from 'node:os'
+import { RankzeroError } from '../base/errors.ts'
 import { isSupervised, readFacts, withoutEndedRun } from '../logger/facts.ts'
 import { identify } from '../rank/index.ts'
 import { callsLauncher, torchNodesOf } from './core-command.ts'
@@ -35,7 +36,7 @@ export { count, plural, progress, say } from '../base/terminal.ts'
 
 /** Runs COMMAND under a session; its exit status. @throws RankzeroError only before COMMAND starts. */
 export async function supervise(given: SuperviseOptions): Promise<number> {
-  const missing = whyNotRunnable(given.command, given.env)
+  const missing = given.launcher === undefined ? whyNotRunnable(given.command, given.env) : null
   if (missing !== null) throw missing
   const options = { ...given, env: withoutEndedRun(given.env, given.dir, say) }
   const { cli, dir, lockDirs, env } = options
@@ -57,6 +58,10 @@ export async function supervise(given: SuperviseOptions): Promise<number> {
     const opening = withAttached(options, part, attached)
     const run = abort.signal.aborted ? null : await openAs(part, place, opening, abort.signal)
     if (run === null) return statusOf({ exit: null, signal: early!.signal }, constants.signals)
+    if (options.launcher !== undefined && run.guest && run.pid !== null) {
+      const message = `key ${options.key} is held by run ${run.run}, which has a session on node 0 already`
+      throw new RankzeroError('COLLISION', message, 'use another key, or give each node its own nodeRank')
+    }
     const before = run.guest ? await leftBefore({ env, dir, meeting: run.meeting }) : new Set<string>()
     const again = among.again || opening.resume !== null
     const own = part.kind === 'new' ? withoutOwner(opening) : opening
@@ -100,7 +105,12 @@ const withoutOwner = (options: SuperviseOptions): SuperviseOptions =>
 
 /** Where this supervisor stands: alone, the head of several, or a guest. */
 async function placeOf(options: SuperviseOptions): Promise<{ part: Part; among: JobPlace }> {
-  const { env, command, nproc } = options
+  const { env, command, nproc, launcher } = options
+  if (launcher !== undefined) {
+    const { part, world: sizes } = launcher
+    const supervisors = part.kind === 'join' ? part.supervisors : 1
+    return { part, among: { task: null, supervisors, again: part.kind === 'new', sizes } }
+  }
   const facts = readFacts()
   const identity = identify(env, facts)
   const part = partOf({ env, facts, identity, command, nproc, supervised: isSupervised(env) })

@@ -10,6 +10,7 @@ import { messageOf } from '../base/errors.ts'
 import { jobRunsPath } from '../journal/job-runs.ts'
 import { bootId, procStart } from '../journal/index.ts'
 import { END_POLL_MS } from '../delivery/limits.ts'
+import type { Part } from './core-part.ts'
 import { RUN_NAME_POLL_MS, SRUN_SURE_MS, STOPPED_WAIT_MS, BATCH_ANSWER_MS } from './limits.ts'
 import { unusedPath } from '../lock/resume.ts'
 import { OWN_RUN } from '../logger/pod.ts'
@@ -83,6 +84,21 @@ export interface SuperviseOptions {
   /** argv that starts this program. */
   cli: readonly string[]
   env: NodeJS.ProcessEnv
+  /** For `rankzero/launch`: COMMAND is running already, and starts the workers itself. */
+  launcher?: { part: Part; world: Sizes; serve: (job: Supervision) => Promise<Exit[]> }
+}
+
+/** What a job offers to such a launcher. */
+export interface Supervision {
+  /** For its workers, without their ranks. */
+  env: NodeJS.ProcessEnv
+  runDir: string | null
+  runId(): string | null
+  /** Of the first run, once the job has finished. */
+  status(): string | null
+  exited(exit: Exit): void
+  restarted(): void
+  stopped(signal: NodeJS.Signals): void
 }
 
 /** What a job knows of its place among others. */
@@ -123,6 +139,8 @@ export class Job {
   private readonly unwatch: () => void
   private readonly naming: NodeJS.Timeout
   private workers: Workers | null = null
+  private exits: Promise<Exit[]> = Promise.resolve([])
+  private status: string | null = null
   private console: Console | null = null
   private signal: string | null = null
   private failedBefore: Exit | null = null
@@ -190,7 +208,18 @@ export class Job {
     })
     // Comet scripts read this variable, although only the aggregator needs its value.
     if (take.includes('comet') && env['COMET_API_KEY']) child['COMET_API_KEY'] ??= NO_API_KEY
-    this.runs.started({ type: 'started', command: commandLine(wordsWithoutSecrets(command)), nproc })
+    const begin = (): void => {
+      this.failedBefore = null
+      this.runs.started({ type: 'started', command: commandLine(wordsWithoutSecrets(command)), nproc })
+    }
+    begin()
+    if (this.options.launcher !== undefined) {
+      this.exits = this.options.launcher.serve({
+        env: child, runDir: this.run.dir, runId: () => this.named, status: () => this.status,
+        exited: (exit) => this.left(exit), restarted: begin, stopped: (signal) => this.ends(signal, wallMs()),
+      })
+      return
+    }
     if (nproc !== null && mode !== 'raw') {
       const files = await consoleDir(await this.runDir(), this.options.role ?? undefined)
       this.console = new Console(mode, nproc, files, child['RANKZERO_CAPTURE'] === '1')
@@ -200,6 +229,7 @@ export class Job {
       envOf: (rank) => rank < 0 ? child : workerEnv(child, rank, nproc ?? 1, port),
       onExit: (exit) => this.left(exit),
     })
+    this.exits = this.workers.done
   }
 
   heard({ signal, passOn, again, at }: Heard): void {
@@ -219,7 +249,7 @@ export class Job {
 
   /** Waits for COMMAND, then for the session's end or this node's delivery, as long as is allowed. */
   async finish(): Promise<number> {
-    const exits = await this.workers!.done
+    const exits = await this.exits
     await this.console?.finish()
     const outcome = outcomeOf(exits)
     if (this.signal === null && wasSrunsAnswer(outcome, wallMs(), this.askedAt)) {
@@ -275,6 +305,7 @@ export class Job {
     const { run, options: { dir }, signal, failedBefore, uploads: { leftMs } } = this
     const later = [...this.runs.later.values()]
     const status = await awaitEnd((ms) => this.runDir(ms), left(), run.meeting, run.joined, leftMs)
+    this.status = status?.state === 'ended' ? status.status : null
     const own = later.length > 0 ? [] : exits
     const { lockless = false } = run
     const name = run.run ?? this.named ?? ''

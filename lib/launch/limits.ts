@@ -63,3 +63,5 @@ export const CONSOLE_REDACTED_LINE_BYTES_MAX = 65_536
 export const REPLAY_FRESH_MS = 4 * REPLAY_REPORT_MS
 /** Where stderr is not a terminal, progress is first printed after this long (ms), then at this interval. */
 export const [REPLAY_LOG_AFTER_MS, REPLAY_LOG_INTERVAL_MS] = [2000, 15_000] as const
+/** A session waits this long (ms) for that of the head node, which may still be pulling its image. */
+export const HEAD_SESSION_MS = 300_000

@@ -103,8 +103,9 @@ function failures(ends: Ends): Placed[] {
   for (const { host, at, event } of ends.strays()) {
     const { rank, pid, exit, signal, stopped } = event
     if (stopped || !isFailure(event)) continue
+    const recovered = ends.commandsWell && ends.now.every((later) => later.at >= at)
     list.push({ moment: at, failure: {
-      rank, host, pid, exit, signal, cause: 'parent', lastStep: null, at, recovered: false,
+      rank, host, pid, exit, signal, cause: 'parent', lastStep: null, at, recovered,
     } })
   }
   return inOrder(list)

@@ -1,4 +1,4 @@
-/** Generates docs/reference/node-api.md from the declarations and JSDoc of the two entry points. */
+/** Generates docs/reference/node-api.md from the declarations and JSDoc of the entry points. */
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { parseSync } from 'rolldown/utils'
@@ -209,6 +209,12 @@ await run.end()`,
 
 for (const { step, value } of read('latest').rows('loss')) console.log(step, value)`,
   },
+  {
+    module: 'rankzero/launch',
+    path: join(LIB, 'launch.ts'),
+    first: ['openSession', 'SessionOptions', 'Session'],
+    example: "import { openSession } from 'rankzero/launch'",
+  },
 ]
 
 export function nodeApiPage(): string {
@@ -225,9 +231,9 @@ export function nodeApiPage(): string {
     return [`## \`${module}\``, `\`\`\`js\n${example}\n\`\`\``, ...blocks]
   })
   const intro =
-    'Generated from the JSDoc in `lib/`. Use `rankzero` to log from a training process, and\n' +
-    '`rankzero/read` to read runs and artifacts.\n' +
-    'Both have TypeScript declarations that describe every argument; see the [guide](../guide/node.md).\n' +
+    'Generated from the JSDoc in `lib/`. Use `rankzero` to log from a training process,\n' +
+    '`rankzero/read` to read runs and artifacts, and `rankzero/launch` in a launcher.\n' +
+    'All have TypeScript declarations that describe every argument; see the [guide](../guide/node.md).\n' +
     'See also [Settings](settings.md) for flags and variables, and [Errors](errors.md) for error codes.'
   return `${['# Node API', intro, ...sections].join('\n\n')}\n`
 }

@@ -55,6 +55,11 @@ SECTIONS = {
         ("_reader/counts", "Confusion"),
         ("_reader/live_frame", "LiveFrame"),
     ],
+    "Launching workers": [
+        ("launch", "rankzero.launch.open_session"),
+        ("launch", "Session"),
+        ("launch", "SessionResult"),
+    ],
     "Managing artifacts": [
         ("_logger/versions", "Artifact"),
         ("__init__", "rankzero.artifacts"),

@@ -30,12 +30,12 @@ function tuneBusyAggregator() {
   setV8Flags('--no-allocation-site-pretenuring')
 }
 
-if (['run', 'agent', 'aggregator', 'attach'].includes(name)) {
+if (['run', 'session', 'agent', 'aggregator', 'attach'].includes(name)) {
   // An aggregator that serves many nodes, or may replay a long ledger, needs speed more than 15 MB.
   const isBusy = args.includes('--wide') || (args.includes('--resume') && !args.includes('--new'))
   if (major <= NEWEST && name !== 'attach' && !(name === 'aggregator' && isBusy)) keepV8Small()
   else if (major <= NEWEST && name === 'aggregator') tuneBusyAggregator()
-  require(`./${name}/index.js`)
+  require(`./${name === 'session' ? 'run' : name}/index.js`)
 } else if (name === 'columns') {
   // oxlint-disable-next-line import/no-unassigned-import -- Loading the entry point runs it.
   require('./columns/index.js')

@@ -1,6 +1,7 @@
-/** The supervisor: `rankzero run`. */
+/** The supervisor: `rankzero run`, or a session of `rankzero/launch`. */
 import { runProgram } from '../program.ts'
 import { runSubcommand } from '../run.ts'
 import { runToExit } from '../to-exit.ts'
 
-void runToExit(() => runProgram(process.argv.slice(2), [runSubcommand]))
+void runToExit(async () => process.argv[2] === 'session'
+  ? (await import('../session.ts')).runSession() : runProgram(process.argv.slice(2), [runSubcommand]))

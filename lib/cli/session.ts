@@ -1,0 +1,147 @@
+/** The hidden command `rankzero session`: the supervisor of `rankzero run`, driven by `rankzero/launch`. */
+import { createInterface } from 'node:readline'
+import { refuseBucketMount } from '../base/bucket-mounts.ts'
+import { messageOf, RankzeroError } from '../base/errors.ts'
+import { fileNameOf, findSetting, isKey, settingOf, variableText, type Sources } from '../config/find.ts'
+import { SETTING_NAMES, type SettingName } from '../config/settings.ts'
+import type { Part } from '../launch/core-part.ts'
+import { disabledEnv } from '../launch/disabled.ts'
+import { supervise } from '../launch/index.ts'
+import type { Supervision } from '../launch/job.ts'
+import { serveLauncher, sizesOf, wholeOption, type Launcher } from '../launch/launcher-workers.ts'
+import {
+  NOT_OF_SESSIONS,
+  type OpenRequest,
+  type Request,
+  type SessionResult,
+} from '../launch/session-types.ts'
+import { meetingAt, parseHost } from '../rank/index.ts'
+import { nearest } from '../record/nearest.ts'
+import { withoutSecrets } from '../record/secrets.ts'
+import { mustAnswer, placesOf } from './answers.ts'
+import { command } from './define.ts'
+import { prepareFork } from './fork.ts'
+import { commandSources, readSources } from './options/sources.ts'
+import { superviseOptions } from './run.ts'
+
+const OPTIONS = new Map(
+  SETTING_NAMES.filter((name) => !isKey(name) && !NOT_OF_SESSIONS.some((one) => one === name)).map((name) => [
+    fileNameOf(name),
+    name,
+  ]),
+)
+
+export async function runSession(): Promise<number> {
+  // A dead launcher takes no reply, but its workers still need their supervisor.
+  process.stdout.removeAllListeners('error').on('error', () => {})
+  const input = createInterface(process.stdin)
+  const lines = input[Symbol.asyncIterator]()
+  // As from a closed terminal: it cancels a wait for the key, and the run records it.
+  input.on('close', () => process.kill(process.pid, 'SIGHUP'))
+  async function* requests(): AsyncGenerator<Request> {
+    for (let line = await lines.next(); line.done !== true; line = await lines.next()) {
+      yield JSON.parse(line.value) as Request
+    }
+  }
+  try {
+    reply(await serve(JSON.parse(String((await lines.next()).value)) as OpenRequest, requests()))
+  } catch (error) {
+    reply(
+      error instanceof RankzeroError ? error : new RankzeroError('INTERNAL', messageOf(error), 'report it'),
+    )
+  }
+  return 0
+}
+
+function reply(answer: object): void {
+  const line =
+    answer instanceof RankzeroError
+      ? {
+          error: {
+            code: answer.code,
+            message: withoutSecrets(answer.message),
+            remedy: answer.remedy,
+            detail: answer.detail,
+          },
+        }
+      : answer
+  if (!process.stdin.readableEnded) process.stdout.write(`${JSON.stringify(line)}\n`)
+}
+
+async function serve(open: OpenRequest, requests: AsyncIterable<Request>): Promise<SessionResult> {
+  const { worldSize, localWorldSize, nodes = 1, nodeRank = 0, ...settings } = open.options
+  const world = sizesOf({ worldSize, localWorldSize }, wholeOption('nodes', nodes, 1))
+  const sources = await sourcesOf(settings)
+  const options = { ...superviseOptions(open.command, sources.flags, sources), nproc: null }
+  const { part, head } = partOf(nodes, wholeOption('nodeRank', nodeRank, 0, nodes - 1), sources)
+  const isGone = (): boolean => process.stdin.readableEnded
+  const launcher: Launcher = { pid: open.pid, nodes, nodeRank, head, world, requests, reply, isGone }
+  let job: Supervision = {
+    env: disabledEnv(options),
+    runDir: null,
+    runId: () => 'disabled',
+    status: () => null,
+    exited() {},
+    restarted() {},
+    stopped() {},
+  }
+  if (findSetting('mode', sources).value === 'disabled') await serveLauncher(launcher, job)
+  else {
+    refuseBucketMount(options.dir)
+    await prepareFork(sources)
+    for (const name of options.secrets) delete process.env[name]
+    await supervise({
+      ...options,
+      launcher: { part, world, serve: (own) => serveLauncher(launcher, (job = own)) },
+    })
+  }
+  return { id: job.runId() ?? '', status: job.status() }
+}
+
+/** Options take the place of flags, or of variables where a setting has no flag. */
+async function sourcesOf(
+  options: Record<string, unknown>,
+): Promise<Sources & Required<Pick<Sources, 'flags'>>> {
+  const flags: Partial<Record<SettingName, unknown>> = { console: 'raw', forwardSignals: false }
+  const run = command('run')
+  for (const [option, value] of Object.entries(options)) {
+    const name = OPTIONS.get(option)
+    if (name === undefined) {
+      const likely = nearest(option, [...OPTIONS.keys(), 'worldSize', 'localWorldSize', 'nodes', 'nodeRank'])
+      const remedy = likely === null ? 'remove it; secrets belong in variables' : `did you mean ${likely}?`
+      throw new RankzeroError('USAGE', `a session has no option '${option}'`, remedy)
+    }
+    if (value === null || (Array.isArray(value) && value.length === 0)) continue
+    const parsed = findSetting(name, { env: {}, flags: { [name]: value } }).value
+    const {
+      flag,
+      env: [variable = ''],
+    } = settingOf(name)
+    if (flag === undefined) process.env[variable] = variableText(name, parsed)
+    else run.setOptionValue(option, (flags[name] = value))
+  }
+  await readSources(run)
+  await mustAnswer(placesOf(run, commandSources()))
+  const sources = { ...commandSources(), flags }
+  // A key belongs to a project. It is locked before any script could name one.
+  if (findSetting('key', sources).value !== null) flags.project = findSetting('project', sources).value
+  return sources
+}
+
+function partOf(nodes: number, nodeRank: number, sources: Sources): { part: Part; head: string | null } {
+  if (nodes === 1) return { part: { kind: 'new', wide: false }, head: null }
+  const [address, key, ...more] = (['head', 'key', 'project', 'role'] as const).map(
+    (name) => findSetting(name, sources).value,
+  )
+  if (!address || !key) {
+    throw new RankzeroError(
+      'USAGE',
+      'the nodes of a job find each other by head and key',
+      'pass both on every node',
+    )
+  }
+  const host = parseHost(address)?.host ?? address
+  const meeting = meetingAt('key', 'session', [host, key, ...more].join('\0'), process.getuid?.() ?? 0)
+  const head = nodeRank === 0 ? 'here' : { host }
+  return { part: { kind: 'join', meeting, head, wide: true, reusable: true, supervisors: nodes }, head: host }
+}

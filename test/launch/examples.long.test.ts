@@ -1,0 +1,103 @@
+/** examples/launcher and its guide, from the installed packages. */
+import { cpSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, it } from 'vitest'
+import { NpmPlace, PROJECT, toolOf } from '../packages/npm.ts'
+import { SITE } from '../packages/wheel.ts'
+import { blocksOf, FILE_NAME } from '../pages.ts'
+import { PYTHON, script, VENV_PYTHON } from '../python/kit.ts'
+import { until } from '../scenario/harness.ts'
+
+let place: NpmPlace
+beforeEach(() => {
+  place = new NpmPlace()
+  // As after `npm init -y`.
+  writeFileSync(join(place.root, 'package.json'), '{ "type": "commonjs" }')
+  cpSync(join(PROJECT, 'node_modules/rankzero/examples/launcher'), place.root, { recursive: true })
+})
+afterEach(() => place.dispose())
+
+const node = async (...args: string[]) =>
+  ok(await place.run([process.execPath, ...args], { OMP_NUM_THREADS: '1' }))
+const compile = (file: string) =>
+  node(toolOf('tsc'), '--strict', '--module', 'nodenext', '--target', 'es2022', '--types', 'node', file)
+
+it('a DDP job that was healed after a hang equals an uninterrupted one', async () => {
+  await compile('heal.mts')
+  const heal = async (...more: string[]) => {
+    const { stdout } = await node('heal.mjs', '2', VENV_PYTHON, 'train.py', '--steps=50', ...more)
+    const rows = place.rows(/^run (\S+) finished$/m.exec(stdout)![1], '--metric', '*loss')
+    return { stdout, rows: rows.map(({ amended: _, ...row }) => row) }
+  }
+  const [plain, healed] = await Promise.all([heal(), heal('--checkpoint=last.pt', '--hang-at=30')])
+  expect(healed.stdout).toMatch(/^hang: Rank 1 is stuck in <module> \(train.py:\d+\) at step 30/m)
+  expect([healed.rows.length, healed.rows, place.runs().length]).toEqual([52, plain.rows, 2])
+})
+
+it('the healer names the rank that crashed', async () => {
+  await compile('heal.mts')
+  const code = `
+import os, time, rankzero
+run = rankzero.init()
+run.log({"loss": 1}, 0)
+if os.environ["TORCHELASTIC_RESTART_COUNT"] == "0": time.sleep(600 / run.rank)`
+  expect((await node('heal.mjs', '2', PYTHON, script(place, code))).stdout).toMatch(
+    /^crash: Rank 0 .*ZeroDiv/,
+  )
+})
+
+it('the search stops the worse half by the merged loss', async () => {
+  await compile('search.mts')
+  // Rank 0 alone would prefer the lowest rates.
+  const code = `
+import os, sys, time, rankzero
+run, lr = rankzero.init(), float(sys.argv[1][5:])
+while not os.path.exists("stop"):
+    run.log({"val/loss": [lr, 2 - 3 * lr][run.rank]})
+    time.sleep(0.2)`
+  const search = node('search.mjs', PYTHON, script(place, code))
+  const ended = () => place.runs().filter((run) => place.picture(run)?.state === 'ended')
+  await until('two stopped trials', 120_000, () => ended().length === 2)
+  place.stop()
+  expect((await search).stdout).toMatch(
+    /^lr 0.1: val\/loss 0.900, finished\nlr 0.01: .*finished\n(.*killed\n){2}$/,
+  )
+})
+
+it('the forwarder continues from its cursor, so that Trackio has each row once', async () => {
+  const env = { PYTHONPATH: SITE, TRACKIO_DIR: join(place.root, 'trackio-data'), HF_HUB_OFFLINE: '1' }
+  const code = 'import rankzero; run = rankzero.init(); [run.log({"loss": run.rank}) for _ in range(2)]'
+  for (let job = 0; job < 2; job++) {
+    ok(
+      await place.run([
+        'run',
+        '--project=p',
+        '--key=k',
+        '--resume=allow',
+        '--nproc=2',
+        '--',
+        PYTHON,
+        '-c',
+        code,
+      ]),
+    )
+    ok(await place.run(['/usr/bin/unshare', '--net', VENV_PYTHON, 'forward.py', 'k'], env))
+  }
+  const query = `
+import json, sqlite3
+rows = sqlite3.connect("trackio-data/p.db").execute("SELECT step, metrics FROM metrics ORDER BY step")
+print([(step, json.loads(values)["loss"]) for step, values in rows])`
+  expect(ok(await place.run([PYTHON, '-c', query])).stdout).toBe('[(0, 0.5), (1, 0.5), (2, 0.5), (3, 0.5)]\n')
+})
+
+it('the programs of the guide work', async () => {
+  for (const { text } of blocksOf('docs/guide/launcher-api.md').filter(
+    ({ language }) => language !== 'text',
+  )) {
+    script(place, text, FILE_NAME.exec(text)![1])
+  }
+  script(place, 'import rankzero; run = rankzero.init(); run.log({"loss": run.rank})')
+  expect((await node('launch.mjs')).stdout).toBe('finished\n')
+  expect(ok(await place.run([PYTHON, 'launch.py'], { PYTHONPATH: SITE })).stdout).toBe('finished\n')
+  expect((await node('follow.mjs')).stdout).toBe('0 0.5\n1 0.5\n')
+})
