@@ -2,7 +2,9 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
+import type { RunEvent } from '../../lib/read.ts'
 import { envOf, PYTHON, script } from '../python/kit.ts'
+import { applied, byKey } from '../query/followed.ts'
 import { kill } from '../scenario/harness.ts'
 import { sized } from '../setup/tier.ts'
 import { linesOf, printed, range, TRAINER, useServer } from './kit.ts'
@@ -58,6 +60,34 @@ print(len(run.rows("loss")), [open(one["path"]).read() for one in run.assets])`
     await c.ok('undo-rewind', 'k')
     expect(await reader.lossSteps('k')).toEqual(range(30))
     expect(linesOf(await site.table(`${run}/rows/`))).toEqual(linesOf(await reader.exported('k')))
+  })
+
+  it('is followed from a laptop, whose cursor survives a resume by a session elsewhere', async (context) => {
+    const site = siteOf(context)
+    const [a, b, laptop] = await Promise.all([site.machine(), site.machine(), site.reader()])
+    const eventsOf = (text: string): RunEvent[] =>
+      text
+        .trim()
+        .split('\n')
+        .map((line) => JSON.parse(line))
+    a.begin(
+      ['import os, time', 'while not os.path.exists("stop"): run.log({"loss": 1}); time.sleep(0.1)'],
+      ['--key=k'],
+    )
+    await site.awaitStep(5)
+    const following = laptop.start(['export', 'k', '--follow'])
+    await printed(following, '"row"')
+    a.stop()
+    const events = eventsOf((await following.ended).stdout)
+    expect(applied(events)).toEqual(byKey(await laptop.exported()))
+    const launcher = `
+import subprocess, sys, rankzero.launch
+with rankzero.launch.open_session(key="k", resume="must") as session:
+    subprocess.run([sys.executable, "-c", "import rankzero; rankzero.init().resume(2)"], env=session.env(0))
+print([one["type"] for one in rankzero.read(session.dir).follow(cursor="${events.at(-1)!.cursor}")])`
+    expect(await b.run([PYTHON, '-c', launcher], envOf(b))).toMatchObject({ stdout: "['rewind', 'end']\n" })
+    events.push(...eventsOf(await laptop.ok('export', 'k', '--follow', '--cursor', events.at(-1)!.cursor)))
+    expect([applied(events), applied(events).size]).toEqual([byKey(await laptop.exported()), 3])
   })
 
   it('keeps a checkpoint and all but the last seconds when its machine vanishes', async (context) => {

@@ -2,7 +2,7 @@
 import { cpSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { NpmPlace, PROJECT, toolOf } from '../packages/npm.ts'
+import { NpmPlace, ok, PROJECT, toolOf } from '../packages/npm.ts'
 import { SITE } from '../packages/wheel.ts'
 import { blocksOf, FILE_NAME } from '../pages.ts'
 import { PYTHON, script, VENV_PYTHON } from '../python/kit.ts'

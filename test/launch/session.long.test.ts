@@ -1,12 +1,13 @@
 /** Sessions that this process opens, as a launcher does. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 import { openSession, RankzeroError, type Session } from '../../lib/launch.ts'
 import { read, type RunEvent } from '../../lib/read.ts'
-import { envOf, PYTHON, script } from '../python/kit.ts'
+import { CLIENT, envOf, PYTHON, script } from '../python/kit.ts'
 import { applied, byKey } from '../query/followed.ts'
 import { kill, Place, until } from '../scenario/harness.ts'
+import { TwoHosts } from '../scenario/two-hosts.ts'
 
 let place: Place
 beforeEach(() => {
@@ -36,7 +37,7 @@ async function collect(run: string, events: RunEvent[] = []): Promise<RunEvent[]
   return events
 }
 
-it('holds its key, continues the run in attempts of other sizes, and leaves the process as it was', async () => {
+it('holds its key, continues its run at other sizes, and leaves the process as it was', async () => {
   const seen = () => [
     { ...process.env },
     process.eventNames().map((name) => [name, process.listenerCount(name)]),
@@ -124,3 +125,46 @@ it('a follower can be aborted, outlasts a killed aggregator, and sees an interru
   expect([applied(events), events.at(-1)]).toMatchObject([byKey(place.rows()), { status: 'interrupted' }])
   await expect(session.end()).rejects.toThrow("the session's supervisor has exited")
 })
+
+it.each([true, false])(
+  'two nodes make one run of two attempts; they share a directory: %s',
+  async (shared) => {
+    const two = await TwoHosts.make({ shared, metrics: 1, steps: 0, rate: 0 })
+    onTestFinished(() => two.dispose())
+    // The files stand for the workers' rendezvous.
+    const worker = script(
+      place,
+      `${INIT}
+import glob
+attempt = "${place.root}/met-%d-" % run.world_size
+open(attempt + str(run.rank), "w")
+while len(glob.glob(attempt + "*")) < run.world_size: time.sleep(0.05)
+run.log({"loss": run.rank}, 4 - run.world_size)
+sys.exit(run.world_size - 2)`,
+    )
+    const launcher = `
+import subprocess, sys
+from rankzero.launch import open_session
+node = int(sys.argv[1])
+with open_session(key="k", resume="allow", head="h0", nodes=2, node_rank=node, world_size=4) as session:
+    for local in (2, 1):
+        ranks = range(node * local, (node + 1) * local)
+        workers = [subprocess.Popen([sys.executable, "${worker}"], env=session.env(rank)) for rank in ranks]
+        for rank, each in zip(ranks, workers): session.exited(rank, each.wait(), each.pid)
+        if local == 2: session.restart(2)
+print(*session.end())`
+    const ended = await Promise.all(
+      [1, 0].map(
+        (node) =>
+          two.net.start(node, [PYTHON, '-c', launcher, `${node}`], { ...two.envOf(node), PYTHONPATH: CLIENT })
+            .ended,
+      ),
+    )
+    const run = two.place.runs().join()
+    expect(ended).toMatchObject([{ stdout: `${run} None\n` }, { stdout: `${run} finished\n` }])
+    expect(two.place.rows()).toMatchObject([
+      { value: 1.5, count: 4 },
+      { value: 0.5, count: 2 },
+    ])
+  },
+)

@@ -15,7 +15,7 @@ function checkout(...names: string[]): void {
   mkdirSync(join(root, 'native'))
   const manifest = { type: 'module', scripts: { build: 'touch built' } }
   writeFileSync(join(root, 'package.json'), JSON.stringify(manifest))
-  for (const name of names) cpSync(join(NATIVE, name), join(root, 'native', name))
+  for (const name of [...names, 'npm-environment.js']) cpSync(join(NATIVE, name), join(root, 'native', name))
 }
 
 test('a clone that npm only packs compiles nothing, and says why it takes long', () => {
@@ -29,6 +29,7 @@ test('a clone that npm only packs compiles nothing, and says why it takes long',
 
 test('dist/ is built once, and again when a source is newer', () => {
   checkout('prepare.js')
+  mkdirSync(join(root, 'node_modules/rolldown'), { recursive: true })
   for (const folder of ['lib', 'dist', 'dist/types']) mkdirSync(join(root, folder))
   const write = (path: string, at: number): void => {
     writeFileSync(join(root, path), '')

@@ -3,17 +3,12 @@ import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { blocksOf, commandsOf, expectShown, FILE_NAME } from '../pages.ts'
-import { until, type Ended } from '../scenario/harness.ts'
-import { NpmPlace, PROJECT, toolOf } from './npm.ts'
+import { until } from '../scenario/harness.ts'
+import { NpmPlace, ok, PROJECT, toolOf } from './npm.ts'
 
 let place: NpmPlace
 beforeEach(() => void (place = new NpmPlace()))
 afterEach(() => place.dispose())
-
-function ok(done: Ended): Ended {
-  expect(done.code, done.stdout + done.stderr).toBe(0)
-  return done
-}
 
 const tarball = (): string =>
   join(

@@ -1,7 +1,9 @@
 /** rankzero as `npm install` gives it, in a project outside the checkout. */
+import assert from 'node:assert/strict'
 import { copyFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Place, type Ended } from '../scenario/harness.ts'
+import type { Ended } from '../scenario/harness.ts'
 import { exclusive } from '../setup/exclusive.ts'
 import { folderOf, install } from './install.js'
 
@@ -39,4 +41,9 @@ export class NpmPlace extends Place {
     writeFileSync(join(this.root, name), source)
     return this.run([...before, process.execPath, name])
   }
+}
+
+export function ok(done: Ended): Ended {
+  assert.equal(done.code, 0, done.stdout + done.stderr)
+  return done
 }
