@@ -38,6 +38,12 @@ onEachBackend((backend) => {
     expect(place.points('latest', '--metric', 'loss')).toHaveLength(15)
   })
 
+  it('logs thousands of tensors without waiting', async (test) => {
+    const { place, result } = await run(test, 'many_values', 1)
+    expect(result).toEqual({ extra: 1, waits: 0, idle: false })
+    expect(place.picture()!.books).toMatchObject({ admitted: 10_116, lost: 0 })
+  })
+
   it('loads no kernel after the first step', async (test) => {
     expect((await run(test, 'kernels', 2)).result).toEqual({ later: 0 })
   })

@@ -130,6 +130,33 @@ def kernels(device):
     return {"later": loaded[-1] - loaded[0]}
 
 
+def many_values(device):
+    """Behind a kernel of 8 s: 10,000 tensors in one call, 100 further calls, and one with mixed tensors."""
+    run, values = rankzero.init(), list(torch.ones(10_000, device=device))
+    mixed = [
+        torch.ones(shape, dtype=dtype, device=where)
+        for shape in ((), (1, 1))
+        for dtype in (torch.half, torch.int64)
+        for where in (0, 0, 1, "cpu")
+    ]
+
+    def launches(call):
+        before = sim.count("kernels") + sim.count("copies")
+        call()
+        return sim.count("kernels") + sim.count("copies") - before
+
+    floor, waits = launches(lambda: torch.stack(values).cpu()), sim.count("synchronizations")
+    sim.compute(8000)
+    busy = torch.cuda.current_stream().record_event()
+    own = launches(lambda: run.log({"wide/%d" % at: each for at, each in enumerate(values)}, step=0))
+    for at in range(100):
+        run.log({"single/%d" % at: values[at]}, step=0)
+    run.log({"mixed": dict(enumerate(mixed))}, step=0)
+    result = {"extra": own - floor, "waits": sim.count("synchronizations") - waits, "idle": busy.query()}
+    busy.synchronize()
+    return result
+
+
 def compression(device):
     """The GPU of rank 1 takes 200 ms longer."""
     model = sim.model(100 + 200 * sim.rank(), layers=4).to(device)

@@ -12,6 +12,7 @@ stops = 0
 """How often somebody waited for the whole queue."""
 waits = 0
 """How often somebody waited for an event that was not there yet."""
+stacks = 0
 broken = None
 """An exception: the device has failed, and each look at it raises this."""
 hangs = False
@@ -91,9 +92,9 @@ def _key(value):
     return value.untyped_storage()._cdata
 
 
-def tensor(number):
+def tensor(number, dtype=torch.float64):
     """A scalar of the device, which computes it: its value is there when the work before it is done."""
-    made = torch._C._acc.create_empty_tensor([], torch.float64)
+    made = torch._C._acc.create_empty_tensor([], dtype)
     _kept.append(made)
     _enqueue(lambda: _values.__setitem__(_key(made), number))
     return made
@@ -108,9 +109,19 @@ def _on(name):
 
 @_on("_copy_from")
 def _copy_from(self, made, non_blocking=False):
-    _enqueue(lambda: made.fill_(_values[_key(self)]))
+    _enqueue(lambda: made.copy_(torch.tensor(_values[_key(self)], dtype=self.dtype)))
     if not non_blocking:
         _stop()
+    return made
+
+
+@_on("stack")
+def _stack(parts, dim=0):
+    global stacks
+    stacks += 1
+    made = torch._C._acc.create_empty_tensor([len(parts)], parts[0].dtype)
+    _kept.append(made)
+    _enqueue(lambda: _values.__setitem__(_key(made), [_values[_key(part)] for part in parts]))
     return made
 
 

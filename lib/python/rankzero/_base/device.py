@@ -16,7 +16,8 @@ from .values import number_of, replicated_tensor
 NOT_YET = 0x7FF85A5A5A5A5A5B
 """Bits of a double that no device has written yet: a NaN that comes of no calculation."""
 SLOTS = 64
-"""Doubles that are pinned at a time; a call takes one for each tensor until they are there."""
+PINNED_DOUBLES = 4096
+"""How much is pinned at a time. A copy holds its slot until it is read."""
 
 
 class Arriving:
@@ -100,10 +101,14 @@ def copy_of(value: Any) -> Optional[Arriving]:
         return None
 
 
-def _start_of(kind: type) -> Optional[Callable[[Any], Optional[Arriving]]]:
+def is_tensor_type(kind: type) -> bool:
+    """False for a subclass, since reading it may be more than a copy: it can run code of its own."""
     torch = sys.modules.get("torch")
-    # Reading a subclass may be more than a copy: it can run code of its own.
-    if kind in (getattr(torch, "Tensor", None), getattr(getattr(torch, "nn", None), "Parameter", None)):
+    return kind in (getattr(torch, "Tensor", None), getattr(getattr(torch, "nn", None), "Parameter", None))
+
+
+def _start_of(kind: type) -> Optional[Callable[[Any], Optional[Arriving]]]:
+    if is_tensor_type(kind):
         return _of_torch
     if hasattr(kind, "placements"):
         return _of_dtensor
@@ -117,80 +122,119 @@ def without_stop(value: Any) -> Union[float, Arriving, None]:
 
 
 class _Slot:
-    """A double in pinned memory that a device writes, and the event that says when. Neither is ever freed."""
+    """Doubles in pinned memory that a device writes, and the event that says when. Neither is ever freed."""
 
-    __slots__ = ("event", "memory", "number", "side", "staged", "word")
+    __slots__ = ("event", "memory", "side", "staged", "view")
 
     def __init__(self, memory: Any, event: Any, staged: Any, side: Any) -> None:
         import ctypes
 
         self.memory, self.event = memory, event
         self.staged, self.side = staged, side
-        """With CUDA: a double on the device, and the stream that copies it to the host."""
-        self.number = ctypes.c_double.from_address(memory.data_ptr())
-        self.word = ctypes.c_uint64.from_address(memory.data_ptr())
+        """With CUDA: as many doubles on the device, and the stream that copies them to the host."""
+        self.view = memoryview((ctypes.c_char * (8 * len(memory))).from_address(memory.data_ptr())).cast("B")
 
 
-_free: Dict[Any, List[_Slot]] = {}
-"""By device, whose streams alone may record their events."""
+_free: Dict[Tuple[Any, int], List[_Slot]] = {}
+"""By device, whose streams alone may record their events, and by size."""
+
+
+class _Copy:
+    """The scalars of one transfer to the host."""
+
+    __slots__ = ("_has_arrived", "_pool", "_view", "numbers", "slot")
+
+    def __init__(self, slot: _Slot, pool: List[_Slot], count: int) -> None:
+        self.slot, self._pool, self._view = slot, pool, slot.view[:8 * count]
+        self._view[:] = NOT_YET.to_bytes(8, sys.byteorder) * count
+        self._has_arrived = False
+        self.numbers: Optional[List[float]] = None
+
+    def is_there(self) -> bool:
+        # A device may write them in any order.
+        if not self._has_arrived and NOT_YET not in self._view.cast("Q"):
+            self._has_arrived = True
+        return self._has_arrived
+
+    def take(self) -> List[float]:
+        if self.numbers is None:
+            self._has_arrived = True
+            self.numbers = list(self._view.cast("d"))
+            self._pool.append(self.slot)
+        return self.numbers
 
 
 class DeviceTensor(Arriving):
-    __slots__ = ("_number", "_pool", "_slot")
+    __slots__ = ("_at", "_copy")
 
-    def __init__(self, slot: _Slot, pool: List[_Slot]) -> None:
-        self._slot = slot
-        self._pool = pool
-        self._number: Optional[float] = None
+    def __init__(self, copy: _Copy, at: int) -> None:
+        self._copy, self._at = copy, at
 
     def is_there(self) -> bool:
-        return self._number is not None or self._slot.word.value != NOT_YET
+        return self._copy.is_there()
+
+    def read(self, until: float) -> Tuple[Optional[float], str]:
+        numbers = self._copy.numbers
+        return super().read(until) if numbers is None else (numbers[self._at], "")
 
     def _query(self) -> bool:
         # In one of our threads, a query could invalidate a graph capture.
-        return not current_thread().name.startswith("rankzero") and bool(self._slot.event.query())
+        return not current_thread().name.startswith("rankzero") and bool(self._copy.slot.event.query())
 
     def _wait(self) -> None:
-        self._slot.event.synchronize()
+        self._copy.slot.event.synchronize()
 
     def _take(self) -> Tuple[Optional[float], str]:
-        if self._number is None:
-            self._number = self._slot.number.value
-            self._pool.append(self._slot)
-        return self._number, ""
+        return self._copy.take()[self._at], ""
 
 
 def _of_torch(value: Any) -> Optional[Arriving]:
-    """In the order of its stream, so that what changes the value next comes after the copy."""
-    if value.is_cpu or value.numel() != 1 or value.is_complex():
-        return None
-    device = value.device
+    copies = copy_together([value])
+    return copies[0] if copies else None
+
+
+def copy_together(tensors: List[Any]) -> List[Arriving]:
+    """Starts one copy of tensors of the same device, dtype and shape. Empty if they must be read at once.
+
+    It is in the order of the current stream, so that what changes a value next comes after the copy.
+    """
+    first, count = tensors[0], len(tensors)
+    if first.is_cpu or first.numel() != 1 or first.is_complex():
+        return []
+    torch, device = sys.modules["torch"], first.device
     # torch.cuda, torch.xpu and others have these; where one has others, or none, this raises.
-    module = getattr(sys.modules["torch"], device.type)
+    module = getattr(torch, device.type)
     if getattr(module, "is_current_stream_capturing", bool)():
-        return None  # It would be a part of the CUDA graph, and done again with each replay.
+        return []  # It would be a part of the CUDA graph, and done again with each replay.
     stream = module.current_stream(device)
-    pool = _free.setdefault(device, [])
+    if count > 1:
+        with torch.no_grad():
+            first = torch.stack(tensors)
+    source = first.detach().reshape(-1) if first.dim() > 1 else first.detach()
+    size = 1 << (count - 1).bit_length()
+    pool = _free.setdefault((device, size), [])
     try:
         slot = pool.pop()
     except IndexError:
-        pool.extend(_slots(module, device))
+        pool.extend(_slots(module, device, size))
         slot = pool.pop()
-    source = value.detach().reshape(()) if value.dim() else value.detach()
-    slot.word.value = NOT_YET
+    copy = _Copy(slot, pool, count)
+    memory, staged = slot.memory, slot.staged
+    if count < size:
+        memory, staged = memory[:count], staged[:count]
     if slot.side is None:
-        slot.memory.copy_(source, non_blocking=True)
+        memory.copy_(source, non_blocking=True)
     else:
         # All copies to the host share one queue, so on the training stream it would wait for an offload.
-        slot.staged.copy_(source)
+        staged.copy_(source)
         slot.event.record(stream)
         stream = slot.side
         stream.wait_event(slot.event)
         # Alone, stream() would end by selecting the earlier device, and create a context there.
         with module.device(device), module.stream(stream):
-            slot.memory.copy_(slot.staged, non_blocking=True)
+            memory.copy_(staged, non_blocking=True)
     slot.event.record(stream)
-    return DeviceTensor(slot, pool)
+    return [DeviceTensor(copy, at) for at in range(count)]
 
 
 def _of_dtensor(value: Any) -> Optional[Arriving]:
@@ -199,14 +243,15 @@ def _of_dtensor(value: Any) -> Optional[Arriving]:
     return None if local is None else copy_of(local)
 
 
-def _slots(module: Any, device: Any) -> List[_Slot]:
+def _slots(module: Any, device: Any, size: int) -> List[_Slot]:
+    shape = (max(2, min(SLOTS, PINNED_DOUBLES // size)), size)
     torch = sys.modules["torch"]
     # PyTorch hands out the same streams of each priority in turn, and scripts use only 0 and -1.
     side = module.Stream(device, priority=-2) if device.type == "cuda" else None
     with torch.inference_mode(False):
-        memory = torch.empty(SLOTS, dtype=torch.float64, device="cpu", pin_memory=True)
-        staged = memory if side is None else torch.empty(SLOTS, dtype=torch.float64, device=device)
-        slots = [_Slot(memory[at], module.Event(), staged[at], side) for at in range(SLOTS)]
+        memory = torch.empty(shape, dtype=torch.float64, device="cpu", pin_memory=True)
+        staged = memory if side is None else torch.empty(shape, dtype=torch.float64, device=device)
+        slots = [_Slot(memory[at], module.Event(), staged[at], side) for at in range(len(memory))]
     never_free(slots)
     return slots
 

@@ -1,7 +1,7 @@
 """Total conversions of whatever a user passes into numbers and JSON. Code of a value may run, and raise."""
 import math
 from collections import UserString, abc
-from typing import Any, Callable, Dict, List, Optional, Set, Tuple
+from typing import Any, Callable, Dict, List, Optional, Sequence, Set, Tuple
 
 from .fields import Unreadable, fields_of, read_item, stable_text, unreadable, with_text_keys
 from .format import json_bytes
@@ -110,6 +110,32 @@ def items_of(values: Any) -> Optional[List[Tuple[Any, Any]]]:
         if is_foreign(error):
             raise
     return None
+
+
+def columns_of(values: Any) -> Optional[Tuple[Tuple[Any, ...], Sequence[Any]]]:
+    """The names and the values of `items_of`. Faster for plain dicts, also nested ones."""
+    if type(values) is dict:
+        flat = values.copy()  # Another thread may change it.
+        if _leaf_types.issuperset(map(type, flat.values())):
+            return tuple(flat), list(flat.values())
+        flat = {}
+        if _add_plain(values, "", flat, DEPTH_MAX):
+            return tuple(flat), list(flat.values())
+    items = items_of(values)
+    return None if items is None else (tuple(name for name, _ in items), [value for _, value in items])
+
+
+def _add_plain(values: Dict[Any, Any], prefix: str, flat: Dict[str, Any], depth: int) -> bool:
+    """False at the first item that needs the rules of `_flatten`."""
+    for key, value in values.copy().items():
+        if type(key) is not str or not key:
+            return False
+        name = prefix + key
+        if type(value) in _leaf_types and name not in flat:
+            flat[name] = value
+        elif type(value) is not dict or depth == 0 or not _add_plain(value, name + "/", flat, depth - 1):
+            return False
+    return True
 
 
 _leaf_types: Set[type] = set()

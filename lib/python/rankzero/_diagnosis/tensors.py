@@ -105,5 +105,6 @@ def load_kernels(torch: Any, device: Any) -> None:
         tensors = [torch.zeros(size, dtype=dtype, device=device) for size in (4, 4 * CHECKSUM_VALUES)]
         total = tensors[0].sum(dtype=torch.float32)
         sums = [total + total, *(checksum(torch, each) for each in (tensors, tensors[:1], tensors[:1] * 2))]
-        for each in sums:
+        for each in (*sums, tensors[0][0]):
             each.double()
+            torch.stack([each, each])  # For log().

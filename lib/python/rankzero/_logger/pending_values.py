@@ -15,8 +15,8 @@ from .recorder import Recorder
 from .shapes import Shape, Shapes
 
 FOREVER = float("inf")
-CALLS_MAX = 32
-"""Pending at a time. Each call inspects the earlier ones, and a script may make one call per parameter."""
+CALLS_MAX = 256
+"""Pending at a time. Each queues three operations, and CUDA makes the host wait at about 1,024."""
 
 
 class Call:
@@ -42,6 +42,8 @@ class PendingValues:
         self._journal = recorder.journal
         self._shapes = shapes
         self.calls: List[Call] = []
+        self._names: Set[str] = set()
+        """Has at least the metrics of `calls`."""
         self.was_used = False
         """Once true, the background thread polls more often."""
         self.deadline = FOREVER
@@ -50,6 +52,7 @@ class PendingValues:
     def hold(self, call: Call) -> None:
         self.was_used = True
         self._recorder.state._known = {}
+        self._names.update(call.names)
         self.calls.append(call)
         self._promise()
         if self.have_arrived():
@@ -57,26 +60,24 @@ class PendingValues:
 
     def have_arrived(self) -> bool:
         return all(
-            number.is_there() for call in list(self.calls) for number in call.numbers
+            number.is_there() for call in self.calls[::-1] for number in call.numbers
             if isinstance(number, Arriving)
         )
 
     def make_way(self, names: Sequence[str], step: int) -> None:
         """Writes the pending calls, unless the new call has the same step and may overtake them."""
-        taken: Set[str] = set()
         for call in self.calls:
-            taken.update(call.names)
             # A call that a signal interrupted must be written before anything else.
             if call.step != step or call.begun:
                 return self.settle()
-        if len(self.calls) >= CALLS_MAX or not taken.isdisjoint(names) or self.have_arrived():
+        if len(self.calls) >= CALLS_MAX or not self._names.isdisjoint(names) or self.have_arrived():
             return self.settle()
         # Before the write, so that after a kill the header never understates what was pending.
         self._promise(len(names))
 
     def may_overtake(self, names: Sequence[str]) -> bool:
         """For automatic metrics, which never wait for the device. If false, the call must be held too."""
-        if any(call.begun or not set(names).isdisjoint(call.names) for call in self.calls):
+        if any(call.begun for call in self.calls) or not self._names.isdisjoint(names):
             return False
         self._promise(len(names))
         return True
@@ -98,6 +99,7 @@ class PendingValues:
                 for name in call.names:
                     self._recorder.refuse("threw", name, None)
             self.calls.pop(0)
+        self._names.clear()
         self._recorder.state._known = self._shapes.single
 
     def flush(self) -> None:

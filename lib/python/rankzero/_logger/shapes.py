@@ -66,9 +66,13 @@ class Shapes:
         self._names.add(name)
         return True
 
+    def find(self, names: Tuple[Any, ...]) -> Optional[Shape]:
+        """The shape of an earlier call, whose names need no second check."""
+        return self.single.get(names) or self._split.get(names)
+
     def of(self, names: Tuple[str, ...]) -> Shape:
         """The shape of these names, which were all admitted."""
-        known = self.single.get(names) or self._split.get(names)
+        known = self.find(names)
         if known is not None:
             return known
         if self._next_id > self._layouts_max or self._held + len(names) > self._names_max:

@@ -30,10 +30,11 @@ from typing import (
     cast,
 )
 
-from .._base.device import Arriving, begin
+from .._base.device import Arriving
 from .._base.format import Kind
 from .._base.limits import EXIT_POLL_MS, ID_WAIT_MS, STEP_MAX
-from .._base.values import is_name, items_of, number_of, step_of
+from .._base.scalars import begin_all
+from .._base.values import columns_of, is_name, number_of, step_of
 from .._journal import forks
 from .._journal.forks import unforked
 from .._journal.layouts import Layout
@@ -198,7 +199,7 @@ class WorkerRun(Run, RunState):
         log = writer.RunState.log
 
     def _log_any(self, values: Any, more: Sequence[Any], step: Any, weight: Any, odd: Dict[str, Any]) -> None:
-        """The slow path: checks each value, and writes as many records as the call needs."""
+        """Converts the values, checks the names if they are new, and writes as many records as needed."""
         recorder = self._recorder
         if recorder.detached:
             heir: Any = self._heir
@@ -210,25 +211,28 @@ class WorkerRun(Run, RunState):
         if recorder.ended:
             return recorder.refuse_late(values)
         known = self._shapes.find_wide(values)
-        items = items_of(values) if known is None else values.items()
-        if items is None:
+        columns = columns_of(values) if known is None else (known[0], known[2])
+        if columns is None:
             return recorder.refuse("values", "", values)
         if step is not None:
             number = step_of(step)
             if number is None:
-                return recorder.refuse_each("step", list(items), step)
+                return recorder.refuse_each("step", list(zip(*columns)), step)
             self._step = step = number
         if weight is not None:
             weight = self._weight_of(weight)
         if known is not None:
             return self._put(*known, step, weight, False)
+        begun, causes, waits = begin_all(columns[1])
+        shape = None if causes else self._shapes.find(columns[0])
+        if shape is not None:
+            return self._put(columns[0], shape, begun, step, weight, waits)
         names: List[str] = []
         numbers: List[Any] = []
         waits = False
-        for name, value in items:
-            taken, cause = begin(value)
+        for at, (name, value, taken) in enumerate(zip(*columns, begun)):
             if taken is None:
-                recorder.refuse(cause, name, value)
+                recorder.refuse(causes[at], name, value)
             elif not is_name(name):
                 recorder.refuse("name", name, value)
             elif not self._shapes.admit(name):

@@ -1,0 +1,76 @@
+"""Reads all values of one log() call. The result equals that of `device.begin` for each of them."""
+
+import sys
+from collections import defaultdict
+from typing import Any, Dict, List, Sequence, Tuple
+
+from .device import Arriving, begin, copy_together, is_tensor_type
+from .interrupts import is_foreign
+from .values import TYPES_MAX, replicated_tensor
+
+NUMBER, TENSOR, DTENSOR, OTHER = range(1, 5)
+NUMPY_CODES = "?bBhHiIlLqQefd"
+"""The types of NumPy for which float() gives the nearest double."""
+
+_kinds: Dict[type, int] = {float: NUMBER, int: NUMBER, bool: NUMBER}
+
+
+def begin_all(values: Sequence[Any]) -> Tuple[List[Any], Dict[int, str], bool]:
+    """Returns the numbers, why each None among them was refused, and whether any is an `Arriving`."""
+    numbers: List[Any] = []
+    others: List[int] = []
+    groups: Dict[Any, List[int]] = defaultdict(list)
+    for value in values:
+        try:
+            kind = _kinds.get(type(value)) or _kind_of(type(value))
+            if kind == DTENSOR:
+                value = replicated_tensor(value)
+                kind = TENSOR if is_tensor_type(type(value)) else OTHER
+            if kind == NUMBER:
+                value = float(value)
+            elif kind == OTHER:
+                others.append(len(numbers))
+            elif value.is_cpu:
+                value = float(value.item())
+            else:
+                groups[value.device, value.dtype, value.shape].append(len(numbers))
+        except Exception as error:
+            if is_foreign(error):
+                raise
+            others.append(len(numbers))
+        numbers.append(value)
+    waits = False
+    for places in groups.values():
+        if _replace_by_copies(numbers, places):
+            waits = True
+        else:
+            others += places
+    causes: Dict[int, str] = {}
+    for at in others:
+        numbers[at], cause = begin(values[at])
+        waits = waits or isinstance(numbers[at], Arriving)
+        if numbers[at] is None:
+            causes[at] = cause
+    return numbers, causes, waits
+
+
+def _replace_by_copies(tensors: List[Any], places: List[int]) -> bool:
+    try:
+        copies = copy_together([tensors[at] for at in places])
+    except Exception as error:
+        if is_foreign(error):
+            raise
+        return False  # Not every device can stack every dtype.
+    for at, copy in zip(places, copies):
+        tensors[at] = copy
+    return bool(copies)
+
+
+def _kind_of(kind: type) -> int:
+    if kind.__module__ == "numpy" and kind in [sys.modules["numpy"].dtype(code).type for code in NUMPY_CODES]:
+        found = NUMBER
+    else:
+        found = TENSOR if is_tensor_type(kind) else DTENSOR if hasattr(kind, "placements") else OTHER
+    if len(_kinds) < TYPES_MAX:
+        _kinds[kind] = found
+    return found
