@@ -39,8 +39,14 @@ export function beforeWeSay(clear: () => void): void {
   clearLine = clear
 }
 
+let wasUsed = false
+
+/** Whether `say` was called. */
+export const hasSaid = (): boolean => wasUsed
+
 /** Our own voice: always stderr, always with our name. */
 export function say(text: string): void {
+  wasUsed = true
   clearLine()
   process.stderr.write(`rankzero: ${withBucketUrls(text).split('\n').map(printable).join('\n')}\n`)
 }

@@ -103,6 +103,10 @@ class BucketSource extends Source {
     }
   }
 
+  forgetRefreshes(): void {
+    this.#freshUntil.clear()
+  }
+
   #isFresh(key: string): boolean {
     return monotonicMs() < (this.#freshUntil.get(key) ?? 0)
   }
@@ -132,7 +136,12 @@ class BucketSource extends Source {
 }
 
 const DIRECTORY = new Source()
-const opened = new Map<string, Source>()
+const opened = new Map<string, BucketSource>()
+
+/** Makes the next read ask the bucket, as that of a new process would. */
+export function forgetRefreshes(): void {
+  for (const source of opened.values()) source.forgetRefreshes()
+}
 
 /**
  * Opens the source that `sourceOf` returns from now on.

@@ -161,8 +161,10 @@ print(json.dumps([why(lambda: rankzero.read("resnet")), why(lambda: rankzero.run
 
   it('an answer that is cut off is an error, not a short table', async () => {
     const { said } = await ask(`${CASES}
+import os
 run = rankzero.read()
-print(json.dumps(why(run.rows)))`, { RANKZERO_CLI: through('head -c 500000') })
+os.environ["RANKZERO_CLI"] = ${JSON.stringify(through('head -c 500000'))}
+print(json.dumps(why(run.rows)))`)
     expect(said)
       .toEqual(['PROTOCOL', expect.stringContaining('exited with status 0 before all data was read')])
   })

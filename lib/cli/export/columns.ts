@@ -7,7 +7,8 @@ import type { Table } from '../../query/tables/core-table.ts'
 import { stepsOfFlags } from '../../query/tables/step-options.ts'
 import { globToRegExp } from '../../record/index.ts'
 import { printable } from '../../base/printable.ts'
-import { command, dirOf, type Shared } from '../define.ts'
+import { command, dirOf, type Exit, type Shared } from '../define.ts'
+import { answerMore } from './columns-loop.ts'
 import { COUNTS, countsFrom } from './counts.ts'
 import { endFrame, jsonFrame, tableFrame } from './frames.ts'
 import { noMatch } from './no-match.ts'
@@ -44,7 +45,14 @@ const KINDS = [
 ]
 
 /** What `rankzero.read` of Python starts: hidden, since its output is for programs (frames.ts). */
-export const columnsCommand = (): Command => withQueryOptions(command('columns'))
+export const columnsCommand = (exit: Exit): Command => readCommand()
+  .option('--stay', 'Then answer further requests from stdin')
+  .hook('postAction', async (done) => {
+    if (!done.getOptionValue('stay')) return write(endFrame())
+    exit(await answerMore(readCommand, (stays) => write(endFrame(stays))))
+  })
+
+const readCommand = (): Command => withQueryOptions(command('columns'))
   .description('Write a run in the internal columnar format that rankzero.read() uses.')
   .argument('[RUN]', 'Run ID, key, name, directory, or latest', 'latest')
   .requiredOption('--what <W>', KINDS.join(', '))
@@ -102,7 +110,6 @@ export const columnsCommand = (): Command => withQueryOptions(command('columns')
       ledger.close()
     }
   })
-  .hook('postAction', () => write(endFrame()))
 
 const more = (glob: string, globs: string[] = []): string[] => [...globs, glob]
 

@@ -15,6 +15,7 @@
  *
  * `"nulls": true`: a second buffer follows, N bytes, where 1 is null. Numbers are little-endian. A frame
  * `{"json": …}` has no buffers; the last frame is `{"end": true}`: a stream without it was cut off.
+ * With `"stays": true`, the process waits for another request (columns-loop.ts).
  */
 import type { Column, Table } from '../../query/tables/core-table.ts'
 
@@ -29,7 +30,7 @@ export function tableFrame({ length, columns }: Table): Uint8Array[] {
 }
 
 export const jsonFrame = (json: unknown): Uint8Array[] => [headerOf({ json })]
-export const endFrame = (): Uint8Array[] => [headerOf({ end: true })]
+export const endFrame = (stays = false): Uint8Array[] => [headerOf({ end: true, ...stays && { stays } })]
 
 function headOf(column: Column, buffers: Uint8Array[]): object {
   const { name } = column

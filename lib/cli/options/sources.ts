@@ -1,5 +1,4 @@
 import type { Command } from 'commander'
-import { silentOf } from '../../base/subprocess.ts'
 import { isAboutBackend, isAboutUnused } from '../../config/backend-settings.ts'
 import type { CurrentConfig } from '../../config/central.ts'
 import { findSetting, type Sources } from '../../config/find.ts'
@@ -8,7 +7,7 @@ import { readPath } from '../../config/values.ts'
 import type { RankzeroError } from '../../base/errors.ts'
 import { DISK_ANSWER_MS } from '../../base/limits.ts'
 import { say } from '../../base/terminal.ts'
-import { mustAnswer } from '../answers.ts'
+import { mustAnswer, silentAmong } from '../answers.ts'
 
 /** They begin something, or show how it would begin, so they ask for the central configuration. */
 const ASKING = new Set(['run', 'sync', 'relay', 'show'])
@@ -37,7 +36,7 @@ export async function readSources(command: Command): Promise<void> {
   const vendors = env['COMET_CONFIG']?.trim() ? [readPath(env['COMET_CONFIG'], process.cwd())] : []
   await mustAnswer([...own === null ? [] : [own], ...vendors])
   const home = env['HOME'] ?? ''
-  if (home !== '' && (await silentOf([home])).length > 0) {
+  if (home !== '' && (await silentAmong([home])).length > 0) {
     if (command.name() !== 'run') await mustAnswer([home])
     say(`${home} did not respond within ${DISK_ANSWER_MS / 1000} s; ignoring the configuration files in it`)
     return

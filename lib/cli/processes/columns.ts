@@ -1,4 +1,4 @@
-/** The hidden command `rankzero columns`. Python starts it for every read, so it has a bundle of its own. */
+/** The hidden command `rankzero columns`. Python waits for its start, so it has a bundle of its own. */
 import { columnsCommand } from '../export/columns.ts'
 import { runProgram } from '../program.ts'
 import { runToExit } from '../to-exit.ts'

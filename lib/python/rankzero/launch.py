@@ -10,7 +10,8 @@ import threading
 from contextlib import suppress
 from typing import Any, Dict, NamedTuple, Optional
 
-from ._reader.frames import command_of, start_command
+from ._reader.frames import command_of
+from ._reader.process import start_command
 from .errors import RankzeroError
 
 __all__ = ["Session", "SessionResult", "open_session"]

@@ -6,7 +6,8 @@ from threading import Thread
 from typing import Any, Dict, Generator, List
 
 from .._base.texts import encodable
-from .frames import command_of, judge, start_command
+from .frames import command_of, judge
+from .process import start_command
 
 FLOATS = ("value", "mean", "min", "max", "std", "sum", "median", "p95", "last")
 

@@ -1,33 +1,30 @@
 """Asks the command `rankzero columns`, and reads what it answers: a table, or one value of JSON.
 
 In: its arguments. Out: what was asked for, whole. Invariants: an answer that was cut off is an error, never a
-short table; the command has ended when the call returns, also after an interrupt.
+short table; an interrupt ends the command.
 """
 import json
 import os
 import re
-import subprocess
 import sys
 import warnings
 from contextlib import suppress
 from itertools import chain
-from threading import Thread
-from typing import IO, Any, Dict, Iterator, List, NamedTuple, Optional, Tuple
+from typing import Any, Dict, Generator, Iterator, List, NamedTuple, Tuple
 
 from .._base.find_command import cli_of
 from .._base.texts import encodable
 from ..errors import RankzeroError
 from .columns import Column, Sent
+from .process import ReaderProcess, kept_or_new
 from .table import Table
 
 ROW_BYTES = {"f64": 8, "i32": 4, "dict": 4}
 FAILURE = re.compile(r"^rankzero: (.*) \[([A-Z_]+)\]$(?:\nrankzero: to do: (.*))?", re.MULTILINE)
 NOTICE = re.compile(r"^rankzero: (.*)$", re.MULTILINE)
 FRAME_BYTES = 1 << 20
-PIPE_BYTES = 1 << 20
-"""The most that Linux gives to anybody (/proc/sys/fs/pipe-max-size): fewer waits for each other."""
-SET_PIPE_SIZE = 1031
-"""F_SETPIPE_SZ of <linux/fcntl.h>, which Python has a name for since 3.10."""
+OF_TRAINERS = ("use", "version", "labels", "search")
+"""No process is kept after these requests: it would add to the memory of a job."""
 USER = 5
 """Frames of the stack from judge() to who has called a method of RunReader."""
 
@@ -80,27 +77,20 @@ def ask_table(*commands: List[str]) -> Table:
 
 def _ask(arguments: List[str]) -> Iterator[Frame]:
     """All frames but the last, which only says that it is the last."""
-    argv = [*command_of("read runs"), "columns", *map(encodable, arguments)]
-    said: List[bytes] = []
-    is_whole = False
-    with start_command(argv, subprocess.PIPE) as process:
-        assert process.stdout is not None and process.stderr is not None
-        # In a thread, as the command waits while nobody takes what it says.
-        listener = Thread(target=lambda stream: said.append(stream.read()), args=(process.stderr,))
-        listener.start()
-        try:
-            yield from _frames(process.stdout)
-            is_whole = True
-        except EOFError:
-            pass  # It has ended, and says why.
-        except BaseException:
-            process.kill()
-            # What a script between us has started ends when nobody reads it.
-            process.stdout.close()
-            raise
-        finally:
-            listener.join()
-    judge(argv, process.returncode, is_whole, b"".join(said).decode("utf-8", "replace"))
+    command, words = [*command_of("read runs"), "columns"], list(map(encodable, arguments))
+    process = (ReaderProcess if arguments[1] in OF_TRAINERS else kept_or_new)(command, words)
+    end = None
+    try:
+        with suppress(EOFError):  # It has ended, and says why.
+            end = yield from _frames(process)
+        ended = None if end and end.get("stays") else process.wait()
+    except BaseException:
+        process.kill()
+        raise
+    if ended is None:
+        process.keep()
+    else:
+        judge([*command, *words], ended[0], end is not None, ended[1])
 
 
 def command_of(what: str) -> List[str]:
@@ -117,25 +107,6 @@ def command_of(what: str) -> List[str]:
             "Put it on PATH, or set RANKZERO_CLI to its path.",
         )
     return cli
-
-
-def start_command(argv: List[str], stderr: Optional[int]) -> "subprocess.Popen[bytes]":
-    """With pipes for stdin and stdout, and in a session of its own, which Ctrl-C does not reach."""
-    try:
-        process = subprocess.Popen(
-            argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=stderr, start_new_session=True,
-        )
-    except OSError as error:
-        raise RankzeroError(
-            "NOT_EXECUTABLE", "%s cannot be started: %s" % (argv[0], error.strerror),
-            "Set RANKZERO_CLI to the path of the rankzero command.",
-        ) from None
-    if sys.platform == "linux" and process.stdout is not None:
-        from fcntl import fcntl
-
-        with suppress(OSError):  # Whoever has many pipes gets no larger ones.
-            fcntl(process.stdout, SET_PIPE_SIZE, PIPE_BYTES)
-    return process
 
 
 def judge(argv: List[str], status: int, is_whole: bool, said: str) -> None:
@@ -160,8 +131,8 @@ def judge(argv: List[str], status: int, is_whole: bool, said: str) -> None:
     raise RankzeroError(code, message, remedy[:1].upper() + remedy[1:] + ".")
 
 
-def _frames(stream: IO[bytes]) -> Iterator[Frame]:
-    """Up to the last; each is good until the next is asked for, since they share their memory.
+def _frames(stream: ReaderProcess) -> Generator[Frame, None, Any]:
+    """Returns the last header. A frame is good until the next is asked for, since they share their memory.
 
     Raises EOFError when the stream ends before, ValueError when it has something else.
     """
@@ -170,7 +141,7 @@ def _frames(stream: IO[bytes]) -> Iterator[Frame]:
         size = int.from_bytes(_read(stream, memory[:4]), "little")
         header = json.loads(bytes(_read(stream, memoryview(bytearray(size)))))
         if "end" in header:
-            return
+            return header
         rows = header.get("length", 0)
         columns = header.get("columns", [])
         sizes = [_size_of(column, rows) for column in columns]
@@ -204,11 +175,11 @@ def _padded(size: int) -> int:
     return size + -size % 8
 
 
-def _read(stream: IO[bytes], into: memoryview) -> memoryview:
+def _read(stream: ReaderProcess, into: memoryview) -> memoryview:
     """Fills it."""
     at = 0
     while at < len(into):
-        size = stream.readinto(into[at:])  # type: ignore[attr-defined]
+        size = stream.readinto(into[at:])
         if not size:
             raise EOFError
         at += size
