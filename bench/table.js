@@ -111,9 +111,9 @@ export function resultsTable(template, results) {
 
 export function withResults(readme) {
   assert.match(readme, GENERATED)
-  const results = TRIALS.map(({ name }) => [name, benchPath(`results/${name}.json`)])
+  const results = TRIALS.map((trial) => [trial, benchPath(`results/${trial.name}.json`)])
     .filter(([, path]) => existsSync(path))
-    .map(([name, path]) => [name, JSON.parse(readFileSync(path, 'utf8'))])
+    .map(([trial, path]) => [trial.name, { ...JSON.parse(readFileSync(path, 'utf8')), trials: [trial] }])
   const table = resultsTable(readFileSync(benchPath('table.txt'), 'utf8'), new Map(results))
   return readme.replace(GENERATED, () => `\n${table}\n\n`)
 }

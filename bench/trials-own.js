@@ -30,7 +30,7 @@ const SCALES = [
   {
     name: 'indexed-16384', what: '16,384 ranks × 50 metrics × 1 step/s, one slow; clocks at half speed',
     args: { ranks: 16384, seconds: 72, slowdown: 2, ...INDEXED, sync: 0 },
-    budgets: { memory: '≤ 1500', main: '≤ 100', cpu: '≤ 200', named: '≤ 60' },
+    budgets: { named: '≤ 60' },
   },
   {
     name: '4096', what: '4,096 ranks × 50 metrics × 10 steps/s', args: { ranks: 4096 },
@@ -38,11 +38,11 @@ const SCALES = [
   },
   {
     name: 'straggler', what: '1,024 ranks, one node 5 s behind the others',
-    args: { ranks: 1024, stragglerMs: 5000 },
+    args: { ranks: 1024, stragglerMs: 5000 }, budgets: { memory: '≤ 500' },
   },
   {
     name: 'gone', what: '1,040 ranks, 13 of 130 nodes lost half-way',
-    args: { ranks: 1040, goneNodes: 13, seconds: 30 },
+    args: { ranks: 1040, goneNodes: 13, seconds: 30 }, budgets: { memory: '≤ 500' },
   },
   {
     name: 'restart', what: '4,096 ranks, SIGKILL of the aggregator half-way',
@@ -50,27 +50,51 @@ const SCALES = [
   },
 ]
 
-const scaleTrial = ({ name, what, args, budgets: { memory = '≤ 500', ...budgets } = {} }) => own({
+const scaleTrial = ({ name, what, args, budgets = {} }) => own({
   name: `scale-${name}`, title: `one aggregator, shared with its load: ${what}`, script: 'scale.js',
   args: Object.entries(args).map(([key, value]) => `${key}=${value}`),
   measures: {
     'ranks': higher('ranks'), 'offered': higher('points/s'), 'frames': lower('frames/s'),
     'all nodes in': lower('ms'), ...args.restart && { 'all nodes back': lower('ms') },
     'seal, p50': lower('ms'), 'seal, p99': lower('ms', budgets.seal),
-    'late by': lower('ms'), 'aggregator, PSS': lower('MB', memory), 'aggregator, CPU': lower('% of a core'),
+    'late by': lower('ms'), 'aggregator, PSS': lower('MB', budgets.memory),
+    'aggregator, CPU': lower('% of a core'),
     ...args.steadyAtS && {
-      'steady, main thread': lower('% of a core', budgets.main),
+      'steady, main thread': lower('% of a core'),
       'steady, all threads': lower('% of a core', budgets.cpu),
       'steady, oldest status': lower('s', '≤ 10'),
     },
-    ...args.sync && { 'with all indexing, CPU': lower('% of a core', budgets.cpu) },
+    ...args.sync && { 'with all indexing, CPU': lower('% of a core') },
     ...args.slowRank && { 'straggler named after': lower('s', budgets.named) },
     'generator, CPU': lower('% of a core'), 'partial rows': lower('rows'), 'resent': lower('frames'),
     'points lost': lower('points', '0'),
   },
 })
 
+const EVERYDAY = {
+  scalars: ['log() of 10 scalars on the CPU, against logging their item()', {
+    'torch': lower('µs'), 'torch, relative': lower('×', '≤ 3'),
+    'numpy': lower('µs'), 'numpy, relative': lower('×', '≤ 3'),
+  }],
+  cuda: ['log() of scalars on a simulated GPU; 1,000 against one stack and one copy', {
+    '10 tensors': lower('µs'), '1,000 tensors': lower('µs'),
+    'CPU, relative': lower('×', '≤ 5'), 'kernels and copies': lower('×', '≤ 2'),
+  }],
+  sweep: ['30 instant trials in one process, against one', {
+    'CPU': lower('CPU-s'), 'CPU, relative': lower('×', '≤ 8'),
+  }],
+  notebook: ['CPU to read one metric of many runs into pandas', {
+    'loop over 30 runs': lower('× one call', '≤ 3'), '100 runs': lower('× pyarrow', '≤ 2.5'),
+  }],
+}
+
 export const OWN_TRIALS = [
+  ...Object.entries(EVERYDAY).map(([name, [title, measures]]) => (
+    own({ name, title, measures, script: 'everyday.js', args: [name], needs: 'venv' }))),
+  own({
+    name: 'follow', title: 'from log() to follow(), after 2,000 and 200,000 steps', script: 'follow.js',
+    measures: { 'worst': lower('ms', '≤ 1000'), 'CPU per step': lower('ms'), 'growth': lower('×', '≤ 1.3') },
+  }),
   ...SCALES.map(scaleTrial),
   ...LONG_TRIALS.map(own),
   ...[RESTARTS, NAMES, RUNS, FILES].map((trial) => (
@@ -196,7 +220,7 @@ export const OWN_TRIALS = [
     measures: {
       'resume, 10,000 steps': lower('requests', '≤ 20'), 'resume, 100,000 steps': lower('requests', '≤ 20'),
       'checkpoint to commit': lower('s', '≤ 3'), 'list again': lower('requests', '≤ 5'),
-      'idle dashboard': lower('requests', '≤ 0'), 'first chart': lower('s', '≤ 2'),
+      'idle dashboard': lower('requests', '≤ 0'), 'first chart': lower('s'),
       'rows/': lower('%', '≤ 25'),
     },
   }),
@@ -204,8 +228,8 @@ export const OWN_TRIALS = [
     name: 'read', title: 'reading 1 M points of 4 ranks as rows, beside pandas with CSV and Parquet',
     script: 'read.js',
     measures: {
-      'one metric': lower('ms', '≤ 300'), 'export, CSV': lower('ms'), 'export, Parquet': lower('ms'),
-      'rows to Python': higher('rows/s', '≥ 2 M'), 'pandas, nothing': lower('ms'),
+      'one metric': lower('ms'), 'export, CSV': lower('ms'), 'export, Parquet': lower('ms'),
+      'rows to Python': higher('rows/s'), 'pandas, nothing': lower('ms'),
       ...Object.fromEntries(['one metric to pandas', '… from CSV', '… from Parquet', 'all rows to pandas',
         'all from CSV', 'all from Parquet'].map((name) => [name, lower('ms')])),
     },

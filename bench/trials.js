@@ -74,8 +74,9 @@ export const TRIALS = [
     fixed: ['rate'],
     measures: { ...TREE, ...EXIT },
     budgets: {
-      'log(), mean of a burst': { rankzero: '≤ 2', 'node-rankzero': '≤ 0.6' },
-      CPU: { rankzero: '≤ 1.0', 'node-rankzero': '≤ 1.0' },
+      'log(), mean of a burst': { rankzero: '≤ 0.12 × jsonl', 'node-rankzero': '≤ 0.12 × node-jsonl' },
+      CPU: { rankzero: '≤ 0.5 × jsonl', 'node-rankzero': '≤ 1.0' },
+      'memory, peak PSS': { rankzero: '≤ 0.9 × wandb' },
       disk: { rankzero: '≤ 6', 'node-rankzero': '≤ 6' }, wire: { rankzero: '≤ 6', 'node-rankzero': '≤ 6' },
     },
   },
@@ -112,7 +113,7 @@ export const TRIALS = [
     fixed: ['rate'],
     measures: DAEMONS,
     budgets: {
-      'agent and aggregator, CPU': { rankzero: '≤ 3' }, 'agent, CPU': { rankzero: '≤ 1.5' },
+      'agent and aggregator, CPU': { rankzero: '≤ 5 × floor-duties' },
       'agent, PSS': { rankzero: '≤ 60' },
     },
   },

@@ -17,7 +17,7 @@ export const TRIAL = {
   measures: {
     'points/': lower('files'),
     'derived/': lower('files'),
-    all: lower('files', 2000),
+    all: lower('files'),
   },
 }
 

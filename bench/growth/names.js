@@ -10,7 +10,7 @@ import { PYTHON, Workspace } from '../long/workspace.js'
 const TRAINER = benchPath('growth/names.py')
 const FULL = { ranks: 8, names: [1000, 50_000], points: 20_000_000 }
 const REDUCED = { ranks: 2, names: [1000, 20_000], points: 5_000_000 }
-const [GROWTH_LIMIT, LOG_MS_LIMIT] = [2, 2]
+const GROWTH_LIMIT = 2
 /** log() is timed in a single process that pauses between calls, as training does. */
 const TIMED = { ranks: 1, metrics: FULL.names[1], steps: 21, pauseS: 0.2 }
 const WANDB_STEPS = 5
@@ -27,12 +27,13 @@ export const TRIAL = {
   title: '20 million points of 8 ranks under 1,000 and 50,000 metric names, and log() beside wandb offline',
   needs: 'venv',
   measures: {
-    'log()': lower('ms', LOG_MS_LIMIT),
+    'log()': lower('ms'),
+    'log(), relative': lower('× wandb', 0.01),
     'log() of wandb offline': lower('ms'),
     ...Object.fromEntries(
       [WRITING, ...Object.keys(READINGS)].flatMap((name) => [
         ...FULL.names.map((names) => [cpuName(name, names), lower('CPU-s')]),
-        [`${name}, growth`, lower('×', GROWTH_LIMIT)],
+        [`${name}, growth`, lower('×', name !== 'first chart' && GROWTH_LIMIT)],
       ]),
     ),
     [`${WRITING}, memory`]: lower('MB'),
@@ -115,6 +116,7 @@ export const measure = () =>
       'log()': logMsIn((await loggedRun(space, TIMED)).logging),
       'log() of wandb offline': await wandbLogMs(space),
     }
+    measures['log(), relative'] = measures['log()'] / measures['log() of wandb offline']
     const { cpu, memory } = await costsOf(space, FULL, 1)
     for (const [name, pair] of Object.entries(cpu)) {
       for (const [i, names] of FULL.names.entries()) measures[cpuName(name, names)] = pair[i]

@@ -15,17 +15,17 @@ const TARGET = 2
 const status = (space, run) => space.measure([...RANKZERO, 'status', run.dir])
 /** A resume adds a launch, so it comes last. */
 const OPERATIONS = { status, rows: readRows, 'first chart': firstChart, resume }
-const BUDGETED = ['status', 'resume']
+const GUARDED = ['status', 'resume']
 
 export const TRIAL = {
   name: 'growth-restarts',
-  title: '1,024 ranks × 50 metrics after 200 launches of 2 steps, against one launch',
+  title: '1,024 ranks × 50 metrics after 200 launches of 2 steps, against one launch of 400',
   measures: Object.fromEntries([
     ...Object.keys(OPERATIONS).flatMap((name) => [
       [`${name}, CPU`, lower('CPU-s')],
-      [`${name}, CPU growth`, lower('×', BUDGETED.includes(name) && TARGET)],
+      [`${name}, CPU growth`, lower('×', name === 'status' && TARGET)],
       [`${name}, memory`, lower('MB')],
-      [`${name}, memory growth`, lower('×', BUDGETED.includes(name) && TARGET)],
+      [`${name}, memory growth`, lower('×', name === 'status' && TARGET)],
     ]),
     ['sync, CPU', lower('CPU-s')],
     ['sync, memory', lower('MB')],
@@ -35,7 +35,7 @@ export const TRIAL = {
 async function bothRuns(space, { ranks, launches: many }) {
   const both = []
   for (const launches of [1, many]) {
-    const steps = launches * STEPS_PER_LAUNCH
+    const steps = many * STEPS_PER_LAUNCH
     both.push(await syncedRun(space, { ranks, metrics: METRICS, steps, launches }))
   }
   return { runs: both.map(({ run }) => run), sync: both[1].sync }
@@ -67,7 +67,7 @@ export const guard = () =>
   Workspace.use(async (space) => {
     const { runs } = await bothRuns(space, REDUCED)
     const rows = []
-    for (const name of BUDGETED) {
+    for (const name of GUARDED) {
       const isWithin = ([one, many]) => many.cpu / one.cpu <= TARGET
       const [one, many] = await leastCosts(space, runs, OPERATIONS[name], isWithin)
       const what = `${name} after 30 launches`

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict'
 import { copyFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Place, type Ended } from '../scenario/harness.ts'
-import type { Ended } from '../scenario/harness.ts'
 import { exclusive } from '../setup/exclusive.ts'
 import { folderOf, install } from './install.js'
 

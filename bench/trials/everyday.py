@@ -1,0 +1,76 @@
+"""The programs of everyday.js: everyday.py FUNCTION [ARGUMENT...]. Prints the function's result as JSON."""
+
+import ctypes
+import json
+import sys
+import time
+from glob import glob
+from importlib import import_module
+from statistics import median
+from typing import Any, Callable, Dict
+
+ROUNDS = 15
+
+
+def micros(calls: Dict[str, Callable[[], Any]], repeats: int) -> Dict[str, float]:
+    """The calling thread's CPU time for each call. They take turns, so that they share the noise."""
+
+    def timed(call: Callable[[], Any]) -> float:
+        begun = time.thread_time()
+        for _ in range(repeats):
+            call()
+        return (time.thread_time() - begun) * 1e6 / repeats
+
+    rounds = [{name: timed(call) for name, call in calls.items()} for _ in range(ROUNDS)]
+    return {name: median(each[name] for each in rounds) for name in calls}
+
+
+def scalars(library: str) -> Dict[str, float]:
+    make = getattr(import_module(library), "tensor" if library == "torch" else "float32")
+    run, values = import_module("rankzero").init(), {"m%d" % at: make(at / 7) for at in range(10)}
+    calls = {
+        "own": lambda: run.log(values),
+        "floor": lambda: run.log({name: value.item() for name, value in values.items()}),
+    }
+    return micros(calls, 1000)
+
+
+def cuda(count: str) -> Dict[str, float]:
+    torch, run = import_module("torch"), import_module("rankzero").init()
+    values = {"m%d" % at: torch.ones((), device="cuda") for at in range(int(count))}
+    counter, pinned = ctypes.CDLL("libcuda.so.1").cudasim_count, torch.empty(len(values), pin_memory=True)
+    calls = {
+        "own": lambda: run.log(values),
+        "floor": lambda: pinned.copy_(torch.stack(list(values.values())), non_blocking=True),
+    }
+    result = micros(calls, 20)
+    for name, call in calls.items():
+        before = counter(b"kernels") + counter(b"copies")
+        call()
+        result[name + "Launches"] = counter(b"kernels") + counter(b"copies") - before
+    return result
+
+
+def trials(directory: str, count: str) -> None:
+    for trial in range(int(count)):
+        with import_module("rankzero").init(dir=directory, config={"trial": trial}) as run:
+            for step in range(100):
+                run.log({"m%d" % at: step / 7 for at in range(10)}, step=step)
+
+
+def loop(directory: str, metric: str) -> int:
+    runs = import_module("rankzero").runs(directory)
+    return sum(len(run.rows(metric).to_pandas().assign(**run.params)) for run in runs)
+
+
+def together(directory: str, metric: str) -> int:
+    return len(import_module("rankzero").runs(directory).rows(metric).to_pandas())
+
+
+def pyarrow(directory: str, metric: str) -> int:
+    files = glob(directory + "/*/rows/*.parquet")
+    table = import_module("pyarrow.parquet").read_table(files, filters=[("metric", "==", metric)])
+    return len(table.to_pandas())
+
+
+print(json.dumps({"result": globals()[sys.argv[1]](*sys.argv[2:])}))
