@@ -39,7 +39,7 @@ def cuda(count: str) -> Dict[str, float]:
     torch, run = import_module("torch"), import_module("rankzero").init()
     values = {"m%d" % at: torch.ones((), device="cuda") for at in range(int(count))}
     counter, pinned = ctypes.CDLL("libcuda.so.1").cudasim_count, torch.empty(len(values), pin_memory=True)
-    calls = {
+    calls: Dict[str, Callable[[], Any]] = {
         "own": lambda: run.log(values),
         "floor": lambda: pinned.copy_(torch.stack(list(values.values())), non_blocking=True),
     }

@@ -30,6 +30,9 @@ async function probeAfter(history) {
     if (step % 500 === 0) await sleep(10)
   }
   await catchUp()
+  // The follower finishes its work on the burst with the next step.
+  log()
+  await catchUp()
   const [before, waits] = [process.cpuUsage(), []]
   while (waits.length < PROBES) {
     await sleep(Math.random() * 250)

@@ -132,6 +132,7 @@ def kernels(device):
 
 def many_values(device):
     """Behind a kernel of 8 s: 10,000 tensors in one call, 100 further calls, and one with mixed tensors."""
+    Path("loading").touch()
     run, values = rankzero.init(), list(torch.ones(10_000, device=device))
     mixed = [
         torch.ones(shape, dtype=dtype, device=where)

@@ -73,7 +73,10 @@ def main(seed, is_general):
 
     trees = [tree(rng.randrange(3)) for _ in range(30)]
     for step in range(1500):
-        metrics = fill(rng.choice(trees), rng.choice([[float], VALID, VALID[-2:], VALID + INVALID]))
+        metrics = fill(
+            rng.choice(trees),
+            rng.choice([[float], VALID[3:6], VALID[9:10], VALID, VALID[-2:], VALID + INVALID]),
+        )
         log(metrics, step=rng.choice([None, 2 * step]), weight=rng.choice([None, 2]))
         for value in metrics.values():
             if isinstance(value, torch.Tensor):

@@ -18,7 +18,7 @@ const LAYERS = [
   ['_media'],
   ['_reader'],
   ['_logger', 'types'],
-  ['reading'],
+  ['launch', 'reading'],
   ['_compat'],
   ['accelerate', 'keras', 'lightgbm', 'lightning', 'sklearn', 'transformers', 'xgboost'],
   ['comet', 'mlflow', 'mlflow_artifacts', 'tensorboard', 'wandb'],

@@ -14,7 +14,10 @@ export interface RemovedRows {
 }
 
 /** An event of `follow()`. See docs/guide/launcher-api.md. */
-export type RunEvent = { cursor: string } & (
+export type RunEvent = {
+  /** Pass it to `follow()` to continue after this event. */
+  cursor: string
+} & (
   | { type: 'row'; row: InNumbers<Row> }
   | { type: 'rewind'; removed: RemovedRows[] }
   | { type: 'finding'; finding: Finding }

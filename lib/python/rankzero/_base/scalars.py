@@ -2,7 +2,7 @@
 
 import sys
 from collections import defaultdict
-from typing import Any, Dict, List, Sequence, Tuple
+from typing import Any, Dict, List, Optional, Sequence, Tuple
 
 from .device import Arriving, begin, copy_together, is_tensor_type
 from .interrupts import is_foreign
@@ -13,6 +13,24 @@ NUMPY_CODES = "?bBhHiIlLqQefd"
 """The types of NumPy for which float() gives the nearest double."""
 
 _kinds: Dict[type, int] = {float: NUMBER, int: NUMBER, bool: NUMBER}
+
+
+def at_hand(values: Sequence[Any]) -> Optional[List[float]]:
+    """None unless all are numbers or scalars on the CPU, of types that `begin_all` has seen."""
+    numbers = []
+    try:
+        for value in values:
+            kind = _kinds[type(value)]
+            if kind == TENSOR and value.is_cpu:
+                value = value.item()
+            elif kind != NUMBER:
+                return None
+            numbers.append(float(value))
+    except Exception as error:
+        if is_foreign(error):
+            raise
+        return None
+    return numbers
 
 
 def begin_all(values: Sequence[Any]) -> Tuple[List[Any], Dict[int, str], bool]:
@@ -33,7 +51,7 @@ def begin_all(values: Sequence[Any]) -> Tuple[List[Any], Dict[int, str], bool]:
             elif value.is_cpu:
                 value = float(value.item())
             else:
-                groups[value.device, value.dtype, value.shape].append(len(numbers))
+                groups[value.device, value.dtype, value.ndim and value.shape].append(len(numbers))
         except Exception as error:
             if is_foreign(error):
                 raise

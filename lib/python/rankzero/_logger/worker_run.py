@@ -33,7 +33,7 @@ from typing import (
 from .._base.device import Arriving
 from .._base.format import Kind
 from .._base.limits import EXIT_POLL_MS, ID_WAIT_MS, STEP_MAX
-from .._base.scalars import begin_all
+from .._base.scalars import at_hand, begin_all
 from .._base.values import columns_of, is_name, number_of, step_of
 from .._journal import forks
 from .._journal.forks import unforked
@@ -161,25 +161,19 @@ class WorkerRun(Run, RunState):
             try:
                 if len(more) == 1 and step is None:
                     step, more = more[0], ()
-                # The fast path: a dict with known names and plain numbers, and a plain step or none.
+                # The fast path: a dict with known names and scalars on the CPU, and a plain step or none.
                 if type(values) is dict and weight is None and not more and not odd:
                     shape = self._known.get(tuple(values)) if len(values) < WIDE_NAMES else None
                     if shape is not None and (step is None or (type(step) is int and 0 <= step <= STEP_MAX)):
-                        numbers = values.values()
-                        for number in numbers:
-                            kind = number.__class__
-                            if kind is float or (kind is int and -STEP_MAX <= number <= STEP_MAX):
-                                continue
-                            if kind is not bool:
-                                break
-                        else:
+                        numbers = at_hand(list(values.values()))
+                        if numbers is not None:
                             if step is None:
                                 step = next_step(shape.spans, self._step)
                             else:
                                 take(shape.spans, step)
                             self._step = step
                             if shape.best is not None:
-                                self._shapes.bests.take(shape.best, tuple(numbers), step)
+                                self._shapes.bests.take(shape.best, numbers, step)
                             if not self._journal.put(shape.layout, step, numbers):
                                 self._journal.drop(shape.layout)
                             return None
