@@ -107,6 +107,8 @@ ofEachAge('wandb-alone', (scripts) => {
     expect(place.stepsOf('loss')).toEqual({ 0: [0, 1] })
     expect(place.status().counts).toContainEqual(expect.objectContaining({ name: 'gradients/weight' }))
     expect(place.assets()).toEqual([expect.stringContaining('curve')])
+    const { stdout } = await place.run(['columns', '--what', 'assets'])
+    expect(stdout).toMatch(/"plot":\{"kind":"line",("title":"",)?"x":"x","y":"y"/)
     expect(JSON.stringify(place.status().findings)).toContain('two steps')
   })
 

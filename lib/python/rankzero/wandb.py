@@ -18,7 +18,8 @@ from ._compat.wandb.identity import setting_of
 from ._compat.wandb.media_types import Audio, Histogram, Html, Image, Object3D, Plotly, Table, Video
 from ._compat.wandb.media_types import Media as Media
 from ._compat.wandb.metrics import Metric
-from ._compat.wandb.names import VERSION, AlertLevel, Error, Plot, Settings, errors, termwarn, util
+from ._compat.wandb.names import VERSION, AlertLevel, Error, Settings, errors, termwarn, util
+from ._compat.wandb.plots import Plot
 from ._compat.wandb.session import Session
 from ._compat.wandb.summary import Summary as Summary
 from ._compat.wandb.sweeps import run_agent, sweep

@@ -11,6 +11,7 @@ from ..._base.interrupts import is_foreign
 from ..._media import media
 from ..shims import Missing, say_once
 from .media_types import Histogram, Image, Keep, Media, Plotly, Table, csv_of, is_real, warn_overlays
+from .plots import Chart, plot_of
 
 KINDS = {"Image": "image", "Audio": "audio", "Video": "video", "Html": "html"}
 """The asset type of each real class. Other classes that hold a file are plain assets."""
@@ -42,7 +43,9 @@ def store(session: Any, name: str, value: Any, step: Optional[int]) -> bool:
         elif not isinstance(value, Missing):
             full, kind, source = file_of(name, value, lambda path, cell: store(session, path, cell, step))
             caption = value.caption if isinstance(value, Media) else getattr(value, "_caption", None)
-            session.run.asset(source, full, kind, step, None if caption is None else {"caption": caption})
+            metadata = {"caption": caption, "plot": plot_of(value)}
+            given = {key: each for key, each in metadata.items() if each is not None}
+            session.run.asset(source, full, kind, step, given or None)
     except Exception as error:
         if is_foreign(error):
             raise
@@ -55,7 +58,7 @@ def is_media(value: Any) -> bool:
     if isinstance(value, (list, tuple)):
         return bool(value) and not isinstance(value[0], (list, tuple)) and is_media(value[0])
     return (
-        isinstance(value, (Media, Histogram, Missing))
+        isinstance(value, (Media, Histogram, Missing, Chart))
         or _is_figure(value)
         or _is_plotly(value)
         or is_real(value, "WBValue")
@@ -67,7 +70,7 @@ def file_of(name: str, value: Any, keep: Keep) -> Tuple[str, str, Any]:
     """The file name, asset type and content (a path, bytes or a reference) of a media object."""
     if _is_figure(value) or _is_plotly(value):
         value = Image(value) if _is_figure(value) else Plotly(value)
-    if is_real(value, "CustomChart"):
+    if isinstance(value, Chart) or is_real(value, "CustomChart"):
         value = value.table
     if isinstance(value, Media):
         kind, suffix = value.kind, value.suffix

@@ -5,7 +5,7 @@ import uuid
 from typing import Any, Mapping
 
 from ..._base.settings import is_switched_off
-from ..shims import Missing, missing
+from ..shims import Missing
 
 VERSION = "0.32.0"
 """The wandb release that the stand-in follows."""
@@ -52,17 +52,6 @@ class telemetry:
 def termwarn(string: str = "", *_: Any, **__: Any) -> None:
     """Prints a message of one of wandb's callbacks."""
     print("wandb: %s" % string, file=sys.stderr)
-
-
-class Plot:
-    """wandb.plot: of a chart of a table, that table is kept."""
-
-    def __getattr__(self, name: str) -> Any:
-        if name.startswith("_"):
-            raise AttributeError(name)
-        return lambda table=None, *_, **__: (
-            table if hasattr(table, "source") else missing("wandb", "plot.%s" % name)
-        )
 
 
 class AlertLevel:
