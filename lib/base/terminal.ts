@@ -63,3 +63,12 @@ export function duration(ms: number): string {
   if (ms < HOUR_MS) return `${Math.floor(ms / 60_000)} min ${two(ms % 60_000 / 1000)} s`
   return `${Math.floor(ms / HOUR_MS)} h ${two(ms % HOUR_MS / 60_000)} min`
 }
+
+/** A metric's number for people: 6 significant digits; exact ones are in the JSON. */
+export function brief(value: number | string | null): string {
+  if (typeof value !== 'number') return value ?? '–'
+  if (Number.isSafeInteger(value)) return String(value)
+  const rounded = Number(value.toPrecision(6))
+  // Zeros in place of the rounded digits would look exact.
+  return Math.abs(rounded) >= 1e6 ? rounded.toExponential() : String(rounded)
+}

@@ -2,7 +2,7 @@
 import type { Command } from 'commander'
 import { EXIT, RankzeroError } from '../base/errors.ts'
 import { printable } from '../base/printable.ts'
-import { say } from '../base/terminal.ts'
+import { brief, say } from '../base/terminal.ts'
 import { RunReader } from '../read.ts'
 import {
   type AtStep,
@@ -19,8 +19,9 @@ import { findRun, type FoundRun } from '../reader/find-run.ts'
 import { readRun } from '../reader/run-summary.ts'
 import { Viewer } from '../reader/status-watcher.ts'
 import { DEFAULT_ROLE, globToRegExp } from '../record/index.ts'
+import { sortNaturally } from '../ui/model/core-search.ts'
 import { command, dirOf, type Exit, repeated, type Shared } from './define.ts'
-import { brief, table } from './io/output.ts'
+import { table } from './io/output.ts'
 import { streamSink } from './io/sink.ts'
 
 interface Flags extends Shared {
@@ -115,7 +116,7 @@ async function compare(
     throw new RankzeroError('NOT_READABLE', `cannot read run ${run}: ${why}`, `run rankzero status ${run}`)
   })
   const series = found.map((one) => seriesOf(one, globs))
-  const metrics = [...new Set(series.flatMap((one) => [...one.keys()]))].sort().map((key) => {
+  const metrics = sortNaturally(new Set(series.flatMap((one) => [...one.keys()]))).map((key) => {
     const [metric = '', role = DEFAULT_ROLE] = key.split('\0')
     const each = series.map((one) => one.get(key) ?? { steps: [], values: [] })
     const checked = globs !== undefined || !TRAINER_TIMINGS.test(metric)

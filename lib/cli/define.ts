@@ -37,6 +37,11 @@ const EQUIVALENTS = new Map(Object.entries({
   tail: 'console --follow', dashboard: 'ui', serve: 'ui', delete: 'rm', launch: 'run', help: '--help',
 }))
 
+const OPTION_REMEDIES = new Map(Object.entries({
+  'runs --project': 'use --filter project=NAME',
+  'run --nproc-per-node': 'use --nproc N, or put your launcher and its options after --',
+}))
+
 /** What commander found wrong, in our words. Null: it only showed help or the version. */
 export function usageError(error: CommanderError, argv: readonly string[]): RankzeroError | null {
   if (error.exitCode === 0) return null
@@ -50,5 +55,7 @@ export function usageError(error: CommanderError, argv: readonly string[]): Rank
   }
   const text = error.message.replace(/^error: /, '').replace(/\n/g, ' ')
   const help = error.code === 'commander.unknownCommand' ? '' : name
-  return new RankzeroError('USAGE', text, `run rankzero${help} --help for usage`)
+  const option = /^unknown option '([^'=]+)/.exec(text)?.[1]?.replaceAll('_', '-')
+  const remedy = OPTION_REMEDIES.get(`${first} ${option}`)
+  return new RankzeroError('USAGE', text, remedy ?? `run rankzero${help} --help for usage`)
 }

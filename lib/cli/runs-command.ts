@@ -1,16 +1,16 @@
 import type { Command } from 'commander'
-import { count, say } from '../base/terminal.ts'
+import { brief, count, say } from '../base/terminal.ts'
 import { printable } from '../base/printable.ts'
-import { command, dirOf, type Shared } from './define.ts'
-import { brief, duration, table } from './io/output.ts'
+import { command, dirOf, repeated, type Shared } from './define.ts'
+import { duration, table } from './io/output.ts'
 import {
   ALL_METRICS, declaredFirst, oncePerLayout, unpack, type PackedMetrics, type Selector,
 } from '../reader/catalog/core-packed.ts'
 import { listEntries, type ListEntry } from '../reader/run-entries.ts'
 import type { RunSummary } from '../reader/run-summary.ts'
-import { assignedValue, fieldOf, partsOf } from '../reader/core-filter-fields.ts'
+import { assignedValue, fieldOf, nestedHint, partsOf } from '../reader/core-filter-fields.ts'
 import { queryEntries } from '../reader/core-run-query.ts'
-import { globToRegExp } from '../record/index.ts'
+import { anyGlob } from '../record/index.ts'
 import { queryOf, withQueryOptions, type QueryFlags } from './options/run-query.ts'
 import { noRuns } from '../reader/find-run.ts'
 import { short } from './status/health-text.ts'
@@ -18,7 +18,7 @@ import { fittedTable, ranksCell, stateCell, valueCell, type Cells } from './runs
 import { streamSink } from './io/sink.ts'
 
 interface Flags extends Shared, QueryFlags {
-  metric?: string
+  metric?: string[]
   json?: true
 }
 
@@ -34,7 +34,7 @@ const OPTIONAL = ['group', 'summary']
 export const runsCommand = (): Command => withQueryOptions(command('runs'))
   .summary('List runs with their latest metric values')
   .description('List the runs in a directory, oldest first unless --sort is given.')
-  .option('--metric <GLOB>', 'Show only metrics that match GLOB; * also matches /')
+  .option('--metric <GLOB>', 'Show only metrics that match GLOB; * also matches /; repeatable', repeated)
   .option('--json', 'Print one JSON object per run: run, dir, state, name, group, params, metrics, …')
   .addHelpText('after', `
 Columns:
@@ -50,7 +50,8 @@ Columns:
 Hyperparameters, metrics and summary values named in --filter or --sort get a column each. Metrics with a
 goal, from run.define(), come first. On a terminal, or if COLUMNS is set, the table is fitted to the width,
 with short IDs and a column for each metric and for each hyperparameter that differs. Long or equal
-names are then replaced by what distinguishes the runs; --json has the full names.
+names are then replaced by what distinguishes the runs; --json has the full names. @499 marks a run that ended
+early, at that step.
 
 Filters (terms that are separated by spaces must all match):
   lr=3e-3  val/acc>0.9     compare with =, !=, <, <=, > or >=; metrics use their summary, best or last value
@@ -98,9 +99,11 @@ async function listRuns(flags: Flags): Promise<void> {
   const added = columns.filter((column) => partsOf(column).kind !== 'field')
   const cellsOf = (one: RunSummary): Cells => added.map((column) => valueCell(fieldOf(one, column)))
   for (const one of runs) await print(one, one.packed, cellsOf(one))
-  if (rows.length > 0) await sink.write(tableOf(rows, added.map((column) => headerOf(column, runs))))
+  const heads = added.map((column) => headerOf(column, runs))
+  if (rows.length > 0) await sink.write(tableOf(rows, heads, matching !== null))
   else if (flags.json !== true && query.limit !== 0) {
-    say(query.filter ? 'no run matches the filter' : 'all runs are archived; --archived lists them')
+    say(query.filter ? `no run matches the filter${nestedHint(columns, held.map(({ facts }) => facts))}`
+      : 'all runs are archived; --archived lists them')
   }
   await sink.end()
 }
@@ -109,8 +112,8 @@ async function listRuns(flags: Flags): Promise<void> {
 const terminalWidth = (): number =>
   Number(process.env['COLUMNS']) || (process.stdout.isTTY ? process.stdout.columns : 0)
 
-function metricsMatching(glob: string): Selector {
-  const wanted = globToRegExp(glob)
+function metricsMatching(globs: readonly string[]): Selector {
+  const wanted = anyGlob(globs)
   return oncePerLayout((layout) => layout.all().filter(([{ metric, role }]) =>
     wanted.test(metric)
     || metric.endsWith(`/role/${role}`) && wanted.test(metric.replace(/\/role\/.*/s, ''))))
@@ -126,11 +129,11 @@ function headerOf(column: string, runs: readonly RunSummary[]): string {
 }
 
 /** `added`: the headers of the columns that the query refers to. They follow the name. */
-function tableOf(runs: readonly [RunSummary, Cells][], added: readonly string[]): string {
+function tableOf(runs: readonly [RunSummary, Cells][], added: readonly string[], isNamed: boolean): string {
   const width = terminalWidth()
   if (width > 0) {
     const asked = added.map((head, at) => ({ head, cells: runs.map(([, cells]) => cells[at] ?? null) }))
-    return fittedTable(runs.map(([one]) => one), asked, width)
+    return fittedTable(runs.map(([one]) => one), asked, width, isNamed)
   }
   const rows = runs.map(([one, cells]) => rowOf(one, cells))
   const head = COLUMNS.toSpliced(COLUMNS.indexOf('name') + 1, 0, ...added)

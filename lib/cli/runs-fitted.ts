@@ -1,12 +1,14 @@
 /** The table of `rankzero runs` on a terminal: the most useful columns that fit its width. Pure. */
 import { greatest } from '../base/extremes.ts'
 import { printable } from '../base/printable.ts'
-import { count, plural } from '../base/terminal.ts'
+import { brief, count, plural } from '../base/terminal.ts'
 import type { LastValue } from '../reader/catalog/core-packed.ts'
+import { endsBefore } from '../reader/core-compare.ts'
+import { flattened } from '../reader/core-filter-fields.ts'
 import { runLabels } from '../reader/core-labels.ts'
 import type { RunSummary } from '../reader/run-summary.ts'
 import { cutLine, widthOf } from './io/cells.ts'
-import { brief, duration, style, table } from './io/output.ts'
+import { duration, style, table } from './io/output.ts'
 import { short } from './status/health-text.ts'
 import { roleSizes } from './status/roles-text.ts'
 
@@ -40,8 +42,14 @@ export function valueCell(value: unknown): string | null {
 /**
  * @param runs With the metrics to show.
  * @param asked The columns that `--filter` and `--sort` name. They come first.
+ * @param hasNamedMetrics Whether `--metric` chose the metrics, which then come before the hyperparameters.
  */
-export function fittedTable(runs: readonly RunSummary[], asked: readonly Column[], width: number): string {
+export function fittedTable(
+  runs: readonly RunSummary[],
+  asked: readonly Column[],
+  width: number,
+  hasNamedMetrics = false,
+): string {
   const column = (head: string, cellOf: (run: RunSummary) => string | null | undefined): Column => ({
     head: printable(head),
     cells: runs.map((run) => printable(cellOf(run) ?? '') || null),
@@ -49,13 +57,13 @@ export function fittedTable(runs: readonly RunSummary[], asked: readonly Column[
   const metrics = namesIn(runs, (run) => run.metrics.map(({ metric }) => metric)).map((name) =>
     metricColumn(name, runs),
   )
-  const params = namesIn(runs, (run) => Object.keys(run.params), Infinity)
-    .filter((name) => new Set(runs.map((run) => JSON.stringify(run.params[name]))).size > 1)
+  const params = namesIn(runs, (run) => [...flattened(run.params).keys()], Infinity)
+    .filter((name) => new Set(runs.map((run) => JSON.stringify(flattened(run.params).get(name)))).size > 1)
     .slice(0, CANDIDATES_MAX)
   const candidates = [
     ...asked,
-    ...metrics.filter(({ isDeclared }, at) => isDeclared || at === 0),
-    ...params.map((name) => column(name, (run) => valueCell(run.params[name]))),
+    ...metrics.filter(({ isDeclared }, at) => hasNamedMetrics || isDeclared || at === 0),
+    ...params.map((name) => column(name, (run) => valueCell(flattened(run.params).get(name)))),
     column('time', ({ durationMs }) => (durationMs === null ? null : duration(durationMs))),
     ...metrics,
     ...namesIn(runs, (run) => Object.keys(run.summary)).map((name) =>
@@ -111,10 +119,14 @@ const namesIn = (
 
 function metricColumn(name: string, runs: readonly RunSummary[]): Column & { isDeclared: boolean } {
   const values = runs.map((run): LastValue | undefined => run.metrics.find(({ metric }) => metric === name))
+  const end = greatest(values.flatMap((one) => one?.step ?? []))
+  const markOf = ({ step }: LastValue): string => (endsBefore(step, end) ? ` @${step}` : '')
   const kinds = new Set(values.flatMap((one) => (one === undefined ? [] : one.best ? 'best' : 'last')))
   return {
     head: printable(`${name} (${[...kinds].toSorted().join(' or ')})`),
-    cells: values.map((one) => (one === undefined ? null : brief(one.best?.value ?? one.value))),
+    cells: values.map((one) =>
+      one === undefined ? null : brief(one.best?.value ?? one.value) + markOf(one),
+    ),
     isDeclared: values.some((one) => one?.goal !== undefined),
   }
 }

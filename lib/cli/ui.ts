@@ -10,7 +10,9 @@ import { openSource } from '../ledger/source.ts'
 import {
   ENDED_VIEWERS_MAX, SAVED_MEDIA_MB, SAVED_MEDIA_MB_MAX, SAVED_RUNS_MAX, UI_PORT,
 } from '../ui/limits.ts'
-import { linkTo, savedPage, serve, type ListHints, type RunSource } from '../ui/index.ts'
+import {
+  linkOfView, linkTo, linkToSaved, type ListHints, runsOfView, type RunSource, savedPage, serve,
+} from '../ui/index.ts'
 import { UI_DOWNLOAD_MS } from '../ui/limits.ts'
 import { command, dirOf, type Shared } from './define.ts'
 import { announce, linkOf } from './ui-links.ts'
@@ -33,6 +35,7 @@ interface Flags extends Shared {
   basePath: string
   notebook?: true
   save?: string
+  view?: string
   mediaLimit: string
 }
 
@@ -53,6 +56,7 @@ export const uiCommand = (): Command =>
     .option('--notebook', 'Serve a read-only frame for rankzero.show() until stdin closes')
     .option('--allow-host <NAME>', 'With --no-token, also accept this host name; repeatable', more)
     .option('--save <FILE>', 'Save the dashboard and its data as a standalone HTML file; - for stdout')
+    .option('--view <NAME>', 'Open this saved view, or with --save make it the report')
     .option('--media-limit <MB>', 'With --save, embed at most this much media', String(SAVED_MEDIA_MB))
     .addHelpText(
       'after',
@@ -66,7 +70,11 @@ Examples:
     )
     .action(async (names: string[], flags: Flags) => {
       const { dir, opened } = locate(names, flags)
-      if (flags.save !== undefined) return save(dir, opened, flags.save, mediaLimitOf(flags.mediaLimit))
+      if (flags.view !== undefined && opened.length > 0) {
+        throw new RankzeroError('USAGE', 'a saved view has its own runs', 'omit either RUN or --view')
+      }
+      const link = flags.view === undefined ? undefined : linkOfView(dir, flags.view)
+      if (flags.save !== undefined) return save(dir, opened, flags.save, mediaLimitOf(flags.mediaLimit), link)
       const { host, token: hasToken, allowHost = [] } = flags
       const isEmbedded = flags.notebook === true
       const isReadOnly = flags.readOnly === true || isEmbedded
@@ -81,7 +89,8 @@ Examples:
         basePath: checkedBasePath(flags.basePath),
         isEmbedded,
       })
-      const hash = opened.length === 0 ? '' : linkTo(opened.map(nameOf))
+      const hash = flags.view !== undefined ? linkToSaved(flags.view)
+        : opened.length === 0 ? '' : linkTo(opened.map(nameOf))
       const ends = [once(process, 'SIGINT'), once(process, 'SIGTERM')]
       if (isEmbedded) {
         process.stdout.write(`${linkOf(served, host, served.tokens.read)}${hash}\n`)
@@ -123,10 +132,17 @@ function mediaLimitOf(text: string): number {
   throw new RankzeroError('USAGE', `--media-limit is '${text}'`, `specify 0 to ${SAVED_MEDIA_MB_MAX} (MB)`)
 }
 
-/** Without `opened`, the newest runs. */
-async function save(dir: string, opened: readonly FoundRun[], path: string, mediaMb: number): Promise<void> {
-  const all = opened.length > 0 ? opened : listRuns(dir)
-  if (all.length === 0) throw noRuns(dir)
+/** Without `opened`, the runs of the saved view's `link`, or the newest. */
+async function save(
+  dir: string, opened: readonly FoundRun[], path: string, mediaMb: number, link?: string,
+): Promise<void> {
+  const found = opened.length > 0 ? opened : listRuns(dir)
+  if (found.length === 0) throw noRuns(dir)
+  const wanted = link === undefined ? null : await runsOfView(sourceOf(dir, () => found), link)
+  const all = found.filter((one) => wanted?.has(nameOf(one)) ?? true)
+  if (all.length === 0) {
+    throw new RankzeroError('NO_SUCH_RUN', 'the view shows no run', 'open it, select runs and save it again')
+  }
   const chosen = all.slice(-SAVED_RUNS_MAX)
   if (chosen.length < all.length) {
     say(`saving only the newest ${chosen.length} of ${count(all.length)} runs; pass run IDs to save others`)
@@ -137,6 +153,7 @@ async function save(dir: string, opened: readonly FoundRun[], path: string, medi
       sourceOf(dir, () => chosen),
       opened.map(nameOf),
       mediaMb,
+      link,
     )
     await sink.write(page)
     await sink.end()

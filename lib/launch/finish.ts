@@ -10,11 +10,12 @@ import { DISK_ANSWER_MS } from '../base/limits.ts'
 import { END_LOOK_MS, END_POLL_MS } from '../delivery/limits.ts'
 import { COMMAND_OVER } from '../daemon/spawn.ts'
 import { howItFailed, type Failed } from '../record/failure-text.ts'
+import { mainMetrics } from '../state/main-metrics.ts'
 import { faultText, findFullDisk, readBacklog } from './backlog.ts'
 import { total, withBacklog } from './core-backlog.ts'
 import { syncCall } from './core-cure.ts'
 import { isFailure, type Exit } from './core-outcome.ts'
-import { count, plural, progress, say } from '../base/terminal.ts'
+import { brief, count, plural, progress, say } from '../base/terminal.ts'
 import { statusPath } from '../ledger/run-paths.ts'
 import { unusedPath, type Unused } from '../lock/resume.ts'
 import { artifactReport } from '../record/artifact-report.ts'
@@ -227,9 +228,11 @@ function howItStopped(signal: string, { status, exits }: Told): string {
   return wentOn ? `received ${signal}; all ranks exited with status 0` : `ended by ${signal}`
 }
 
+const SUMMARY_METRICS = 8
+
 /**
  * The last words on stderr: the first failure, and what is not delivered. Silence means all is well; who sits
- * at a terminal learns how to look at the run.
+ * at a terminal gets the last values, and learns how to look at the run.
  */
 export function report(told: Told): void {
   const failed = firstFailure(told)
@@ -270,7 +273,11 @@ export function report(told: Told): void {
     const audit = `rankzero audit ${run} --dir ${dir}`
     say(`${plural(status.books.lost, 'point')} lost; for counts by rank, run: ${audit}`)
   }
-  if (process.stderr.isTTY && status !== null) say(`open the dashboard with: rankzero ui ${run} --dir ${dir}`)
+  if (!process.stderr.isTTY || status === null) return
+  const values = mainMetrics(status.metrics, SUMMARY_METRICS)
+    .map(({ metric, value }) => `${metric} ${brief(value)}`)
+  if (values.length > 0) say(`last values: ${values.join(', ')}`)
+  say(`open the dashboard with: rankzero ui ${run} --dir ${dir}`)
 }
 
 /** Whether the directories with a run's files and spool can be read without hanging. */

@@ -60,14 +60,15 @@ export class ConsoleReader {
       const early = this.#order.add(item)
       if (early !== null) yield* this.#folded(early)
     }
-    if (this.#follows) this.#now = Math.max(this.#now, wallMs())
-    yield* this.#folded(this.#order.take(isOver ? Infinity : wallMs() - CONSOLE_FOLLOW_LAG_MS), isOver)
+    const until = wallMs() - CONSOLE_FOLLOW_LAG_MS
+    yield* this.#folded(this.#order.take(isOver ? Infinity : until), isOver, this.#follows ? until : 0)
   }
 
-  * #folded(items: readonly Item[], flush = false): Generator<Block> {
+  /** A line is held from its own time on, so that one reading gives all that are old enough at `until`. */
+  * #folded(items: readonly Item[], flush = false, until = 0): Generator<Block> {
     const collapser = this.#collapser
     for (const item of items) {
-      const now = this.#now = Math.max(this.#now, this.#follows ? wallMs() : item.time)
+      const now = this.#now = Math.max(this.#now, item.time)
       const { stream, line, time, source, role = DEFAULT_ROLE } = item
       if (!this.#roles.includes(role)) this.#roles.push(role)
       const first = this.#roles.indexOf(role) * ROLE_VOICES
@@ -75,6 +76,7 @@ export class ConsoleReader {
         collapser.add({ rank: first + voiceOf(each, source), stream, line, time }, now)
       }
     }
+    this.#now = Math.max(this.#now, until)
     for (const heard of flush ? collapser.flush() : collapser.due(this.#now)) {
       for (const [place, role] of this.#roles.entries()) {
         const voices = heard.ranks.filter((voice) => Math.floor(voice / ROLE_VOICES) === place)

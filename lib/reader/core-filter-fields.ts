@@ -223,3 +223,10 @@ export function sortRuns<Run extends ListedRun>(runs: readonly Run[], sort: stri
     .toSorted((a, b) => compare(a.key, b.key))
     .map(({ run }) => run)
 }
+
+/** For a filter that matches nothing: `lr` may be a metric, where the hyperparameter is `optim.lr`. */
+export function nestedHint(columns: readonly string[], runs: readonly ListedRun[]): string {
+  const ends = columns.map(partsOf).flatMap(({ kind, name }) => (kind === 'field' ? [] : `.${name}`))
+  const nested = [...namesOf(runs, 'param')].find((name) => ends.some((end) => name.endsWith(end)))
+  return nested === undefined ? '' : ` (did you mean ${quoted(nested)}?)`
+}

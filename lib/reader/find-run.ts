@@ -11,6 +11,7 @@ import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
 import { readEndpoint, readStatus } from '../ledger/run-directory.ts'
 import { sourceOf, sourceOfRun } from '../ledger/source.ts'
 import { unusedPath } from '../lock/resume.ts'
+import { nearest } from '../record/nearest.ts'
 import { isRunId } from '../record/run-id.ts'
 import { withLabels, type Labels } from './labels.ts'
 import { mustBeReadable, notReadable } from './permissions.ts'
@@ -133,7 +134,9 @@ function amongRuns(dir: string, run: string): FoundRun {
   if (found !== undefined) return found
   if (runs.length === 0) throw noRuns(dir)
   const names = runs.slice(-3).map((one) => one.run).reverse().join(', ')
-  throw new RankzeroError('NO_SUCH_RUN', `no run ${JSON.stringify(run)} in ${resolve(dir)}`,
+  const close = nearest(run, withLabels(runs, resolve(dir)).flatMap(([, { name }]) => name || []))
+  const hint = close === null ? '' : ` (did you mean ${JSON.stringify(close)}?)`
+  throw new RankzeroError('NO_SUCH_RUN', `no run ${JSON.stringify(run)} in ${resolve(dir)}${hint}`,
     `specify a run ID, its prefix or suffix, a key, a name, a run directory or "latest"; `
     + `recent runs: ${names}`)
 }

@@ -13,7 +13,7 @@ import { messageOf } from '../base/errors.ts'
 import { SNAPSHOT_METRICS_MIN } from '../state/limits.ts'
 import { WATCH_GIVE_UP_MS, WATCH_GIVE_UP_NODES_MS } from './limits.ts'
 import type { LedgerStatus } from '../query/status/status-of-ledger.ts'
-import { globToRegExp } from '../record/index.ts'
+import { anyGlob } from '../record/index.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import { unknown, type ShownStatus } from './live-status.ts'
 import type { FoundRun } from './find-run.ts'
@@ -31,10 +31,10 @@ export class Viewer {
   isDegraded = false
 
   /** `listsAll`: also the processes and failures that `status.json` omits. */
-  constructor(found: FoundRun, glob?: string, listsAll = false) {
+  constructor(found: FoundRun, glob?: string | readonly string[], listsAll = false) {
     this.#listsAll = listsAll
     this.#found = found
-    this.#wanted = glob === undefined ? null : globToRegExp(glob)
+    this.#wanted = glob === undefined ? null : anyGlob(glob)
   }
 
   /** Null: there is none yet, and nothing in the ledger. */

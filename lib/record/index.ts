@@ -314,5 +314,8 @@ export function globToRegExp(glob: string): RegExp {
   return new RegExp(`^${body}$`, 'u')
 }
 
+export const anyGlob = (globs: string | readonly string[]): RegExp =>
+  new RegExp([globs].flat().map((glob) => globToRegExp(glob).source).join('|'), 'u')
+
 /** Distinct reasons for refused files and media that a process records, and that a run lists. */
 export const UNLOGGED_MAX = 20

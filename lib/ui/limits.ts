@@ -142,3 +142,7 @@ export const ROW_STEPS_SHOWN = 10
 export const UI_DOWNLOAD_MS = 250
 /** A request waits this long (ms) for a refresh, and this long for data that is not cached. */
 export const [UI_REFRESH_MS, UI_FETCH_MS] = [3100, 10_000]
+/** The text of one section. A link carries it. */
+export const SECTION_TEXT_CHARS_MAX = 5000
+/** What a logged plot draws. Beyond these, its table is shown. */
+export const [PLOT_POINTS_MAX, PLOT_BARS_MAX, PLOT_CLASSES_MAX] = [200_000, 1000, 100]

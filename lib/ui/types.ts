@@ -83,6 +83,12 @@ export interface RunPage {
   namesVersion?: number
 }
 
+/** `GET api/first-project?run=…`: the project of that run, or else of the newest. '' without runs. */
+export interface FirstProject {
+  project: string
+  isOnlyOne: boolean
+}
+
 /** `GET api/metric-names?search=…&limit=N`: those that match its words and globs, the most common first. */
 export interface MetricNames {
   names: string[]

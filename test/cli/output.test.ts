@@ -1,9 +1,10 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { RankzeroError } from '../../lib/base/errors.ts'
+import { brief } from '../../lib/base/terminal.ts'
 import { csvLine, csvRows } from '../../lib/record/csv.ts'
 import { jsonLine } from '../../lib/record/row.ts'
-import { brief, duration, table, tell } from '../../lib/cli/io/output.ts'
+import { duration, table, tell } from '../../lib/cli/io/output.ts'
 
 describe('a JSON line', () => {
   test('gives every value back, -0 and null included; undefined is left out', () => {
@@ -70,7 +71,7 @@ test.each([
 
 test.each([
   [0.1 + 0.2, '0.3'], [1e-9, '1e-9'], [123456, '123456'], [null, '–'], ['NaN', 'NaN'],
-  [2 ** 53, '9007200000000000'],
+  [2 ** 53, '9.0072e+15'], [12_582_912_000, '12582912000'],
 ])('%s is shown as %s', (value, text) => { expect(brief(value)).toBe(text) })
 
 test('an error has its code, its remedy and its exit status', () => {

@@ -62,7 +62,7 @@ const choose = async (name: string, role: 'button' | 'checkbox' = 'button'): Pro
 }
 
 it.each([1440, 1024])(
-  'at %d px, all labels are whole and differ, and charts have one size',
+  "at %d px, all labels are whole and differ, and a section's charts have one size",
   async (width) => {
     const { page } = viewer
     await page.setViewportSize({ ...SIZE, width })
@@ -73,7 +73,9 @@ it.each([1440, 1024])(
     expect(await page.locator('.run-name').first().getAttribute('title')).toContain(
       'edu-lion-lr1e-2-bs256-seed3',
     )
-    const widths = await page.locator('.chart').evaluateAll((all) => all.map((one) => one.clientWidth))
+    const widths = await page
+      .locator('[data-section="train/"] .chart')
+      .evaluateAll((all) => all.map((one) => one.clientWidth))
     expect(Math.max(...widths) - Math.min(...widths)).toBeLessThanOrEqual(1)
     await page.setViewportSize(SIZE)
   },

@@ -31,8 +31,9 @@ describe('labels', () => {
           {
             seed,
             min_lr: lr / 10,
-            optim: { lr, optimizer },
-            data: `/scratch/shuffled/with/${seed}`,
+            lr,
+            optim: { optimizer },
+            output_dir: `/scratch/${optimizer}/${lr}/${seed}`,
             batch: 256,
           },
         ]),
@@ -65,7 +66,7 @@ describe('labels', () => {
     [
       'names alone',
       [[`${LONG}-cfg1.5-lr1e-2`], [`${LONG}-cfg4.0-lr1e-3`]],
-      ['cfg1.5 lr1e-2', 'cfg4.0 lr1e-3'],
+      [`${LONG}-cfg1.5-lr1e-2`, `${LONG}-cfg4.0-lr1e-3`],
     ],
     [
       'close numbers',
@@ -76,12 +77,12 @@ describe('labels', () => {
       ['x=0.123451', 'x=0.123452'],
     ],
     [
-      'other models',
+      'hyperparameters that do not fit',
       [
-        [LONG, { lr: 1 }],
-        [`llama-${LONG}`, { lr: 2 }],
+        [LONG, { [LONG]: 1, warmup_ratio: 0.1 }],
+        ['', { [LONG]: 2, warmup_ratio: 0.2 }],
       ],
-      [LONG, `llama-${LONG}`],
+      [LONG, '000001'],
     ],
     ['repeats', [['a'], ['a'], ['a', {}, 'q']], ['a (p) (000000)', 'a (p) (000001)', 'a (q)']],
   ])('%s', (_, runs, labels) => expect(labelsOf(...runs)).toEqual(labels))
@@ -260,6 +261,24 @@ describe('at one step', () => {
       { metric: 'jump', step: 32, usual: 1, value: 80 },
     ])
     expect(mostExtreme(series[3]!)).toBe(32)
+  })
+
+  it('the median of two ranks is their mean, and the one that has changed comes first', () => {
+    const values = [9000, 900].map((value, rank) => ({ rank, value, host: '', time: 0 }))
+    expect(outlierFirst(values, 8950)).toMatchObject({ median: 4950, ranks: [{ rank: 1 }, { rank: 0 }] })
+  })
+
+  it.each([3, 12, 32])('noise in 40 metrics with %d earlier rows moves at most 1 of 20 steps', (rows) => {
+    const next = random(rows)
+    const normal = (): number => Math.sqrt(-2 * Math.log(1 - next())) * Math.cos(2 * Math.PI * next())
+    const noises = [next, normal, () => 9 + normal(), () => Math.exp(0.15 * normal())]
+    const steps = Array.from({ length: 100 }, () =>
+      movesOf(
+        Array.from({ length: 40 }, (_, at) => seriesOf(`${at}`, noises[at % 4]!)),
+        [rows, rows + 2],
+      ),
+    )
+    expect(steps.filter(({ length }) => length > 0).length).toBeLessThanOrEqual(5)
   })
 
   it('a process has reached its last logged step, also after it went back', () => {

@@ -68,7 +68,7 @@ async function listed(...args: string[]): Promise<RunSummary[]> {
 test('the best run by a declared metric is two clicks from the home page', async () => {
   const { page } = viewer
   await page.getByRole('link', { name: 'Runs', exact: true }).click()
-  await button('Sort by val/score (best)').click()
+  await button('Sort by val/score, best').click()
   await expect.poll(names).toEqual(['b', 'a', HOSTILE, 'c'])
   expect(await page.locator('td[data-metric="val/score"]').allTextContents()).toEqual([
     '★ 0.125',
@@ -120,7 +120,7 @@ test('chosen columns survive a reload', async () => {
   await button('Columns').click()
   await page.getByRole('searchbox', { name: 'Search columns' }).fill('OPT')
   await page.getByRole('checkbox', { name: 'opt.name' }).check()
-  await button('Sort by opt.name (config)').waitFor()
+  await button('Sort by opt.name, config').waitFor()
   await page.reload()
   await expect
     .poll(() => page.locator('td[data-column="param:opt.name"]').allTextContents())

@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url'
 import type { Locator, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { envOf, PYTHON, script } from '../python/kit.ts'
-import { Place } from '../scenario/harness.ts'
+import { Place, until } from '../scenario/harness.ts'
 import { Viewer } from './browser.ts'
 import { BAD_BATCH, SPIKE } from './sweep-runs.ts'
 
@@ -97,6 +97,18 @@ it('one click on the home page shows the rank and its line, and each part links 
   await page.keyboard.press('Escape')
   await panel.waitFor({ state: 'detached' })
   expect(viewer.complaints).toEqual([])
+})
+
+it('the first click on a live run shows the same', async () => {
+  const code = SPIKE.replace('run.end()', 'import os\nwhile not os.path.exists("seen"): time.sleep(0.1)')
+  const before = place.runs().length
+  const job = place.start(['run', '--nproc', '8', '--', PYTHON, script(place, code)], envOf(place))
+  const id = await until('the run', 60_000, () => place.runs()[before])
+  const { page, context } = await viewer.elsewhere(`#/?show=${id}`)
+  await viewer.chart('train/loss', page).getByText('step 199').waitFor({ timeout: 120_000 })
+  await expectCause(page)
+  writeFileSync(join(place.root, 'seen'), '')
+  await Promise.all([job.ended, context.close()])
 })
 
 it('a saved report has the panel too', async () => {

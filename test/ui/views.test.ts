@@ -8,10 +8,10 @@ import { cutOf, newColumns } from '../../lib/ui/model/core-series.ts'
 import { extrasOf, hasShapeOf, linkWithLayout, settingsOf } from '../../lib/ui/model/core-views.ts'
 import { DEFAULT_SELECTION } from '../../lib/ui/model/core-workspace.ts'
 
-test('settings are all but the place, and a link carries any layout', () => {
+test('settings are all but the place and the project, and a link carries any layout', () => {
   const settings = { smooth: 0.6, sort: 'name', project: 'a&b', baseline: 'r1', patterns: ['layers/*'] }
   const view = { ...USUAL, ...settings, runs: ['r2'], filter: 'loss', from: 1, to: 9, rank: 3 }
-  expect(viewOf(settingsOf(view))).toEqual({ ...USUAL, ...settings })
+  expect(viewOf(settingsOf(view))).toEqual({ ...USUAL, ...settings, project: '' })
   const layout = { pinned: ['a?b#c&layout=1'] }
   for (const one of [view, USUAL]) {
     const link = linkWithLayout(one, layout)

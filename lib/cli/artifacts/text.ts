@@ -5,8 +5,8 @@ import type { Lineage, Step } from '../../artifact/core-lineage.ts'
 import { labelerOf } from '../../artifact/core-projects.ts'
 import type { Storage } from '../../artifact/core-storage.ts'
 import type { GcReport } from '../../artifact/gc.ts'
-import { count, plural } from '../../base/terminal.ts'
-import { brief, style, table } from '../io/output.ts'
+import { brief, count, plural } from '../../base/terminal.ts'
+import { style, table } from '../io/output.ts'
 
 const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB']
 const VALUES_SHOWN = 3

@@ -1,4 +1,4 @@
-/** `rankzero columns --stay`: one process answers many reads. A request is a line of JSON with the arguments. */
+/** `rankzero columns --stay`: one process answers many reads. A request is a JSON line of arguments. */
 import { createInterface } from 'node:readline'
 import { hasSaid } from '../../base/terminal.ts'
 import { forgetRefreshes } from '../../ledger/source.ts'

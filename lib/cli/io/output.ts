@@ -26,7 +26,7 @@ export function tell(error: unknown): number {
 }
 
 /** A number, a duration in seconds, a size, or nothing. */
-const NUMERIC = /^(–|[-+]?[\d.,]+(e[-+]\d+)?\*?( (m?s|([KMGT]i)?B))?)$/
+const NUMERIC = /^(–|[-+]?[\d.,]+(e[-+]\d+)?\*?( (m?s|([KMGT]i)?B|@\d+))?)$/
 
 type Cell = string | number | null | undefined
 
@@ -53,10 +53,3 @@ export function style(format: Style, text: string): string {
 }
 
 export { duration } from '../../base/terminal.ts'
-
-/** A metric's number for people: 6 significant digits; exact ones are in the JSON. */
-export function brief(value: number | string | null): string {
-  if (typeof value !== 'number') return value ?? '–'
-  if (Number.isInteger(value) && Math.abs(value) < 1e9) return String(value)
-  return String(Number(value.toPrecision(6)))
-}

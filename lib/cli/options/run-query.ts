@@ -9,9 +9,16 @@ export interface QueryFlags {
   archived?: true
 }
 
+const both = (filter: string, earlier = ''): string =>
+  filter.trim() && earlier.trim() ? `(${earlier}) and (${filter})` : earlier + filter
+
 export const withQueryOptions = (command: Command): Command =>
   command
-    .option('--filter <FILTER>', "List only matching runs, for example 'lr=3e-3 val/acc>0.9 tag:baseline'")
+    .option(
+      '--filter <FILTER>',
+      "List only matching runs, for example 'lr=3e-3 val/acc>0.9 tag:baseline'; if repeated, all must match",
+      both,
+    )
     .option('--sort <NAME>', 'Sort by a hyperparameter, metric or field; -NAME puts the highest first')
     .option('--limit <N>', 'List only the first N runs, after sorting')
     .option('--archived', 'Include archived runs')

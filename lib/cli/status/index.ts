@@ -4,7 +4,7 @@ import { messageOf, RankzeroError } from '../../base/errors.ts'
 import { STATUS_REDRAW_MS } from '../limits.ts'
 import { printableAll } from '../../base/printable.ts'
 import type { RunStatus } from '../../record/run-status.ts'
-import { command, dirOf, type Shared } from '../define.ts'
+import { command, dirOf, repeated, type Shared } from '../define.ts'
 import { withAxes, type AxisLabel } from './axes.ts'
 import { blockedByDisk, blockedStatus, findRunOrFault } from './disk-fault.ts'
 import { lookAt, type ShownStatus } from '../../reader/live-status.ts'
@@ -16,7 +16,7 @@ import { lookWithAssets } from '../../reader/missing-assets.ts'
 
 interface StatusFlags extends Shared {
   watch?: true
-  metric?: string
+  metric?: string[]
   json?: true
   allLaunches?: true
 }
@@ -26,7 +26,7 @@ export const statusCommand = (): Command => command('status')
   .description('Show the state, ranks, metrics, failures and backend backlog of a live or ended run.')
   .argument('[RUN]', 'Run ID, key, name, directory, or latest', 'latest')
   .option('--watch', 'Refresh until the run ends, fitting the output to the terminal')
-  .option('--metric <GLOB>', 'Show only metrics that match GLOB; * also matches /')
+  .option('--metric <GLOB>', 'Show only metrics that match GLOB; * also matches /; repeatable', repeated)
   .option('--all-launches', 'Include the processes and failures of old launches; reads the ledger')
   .option('--json', 'Print one JSON object; with --watch, print one line per change')
   .addHelpText('after', `
@@ -61,7 +61,7 @@ Example:
   rankzero status latest --watch`)
   .action(async (run: string, flags: StatusFlags) => {
     const found = findRunOrFault(dirOf(flags), run)
-    const view: View = { found, json: flags.json === true, glob: flags.metric }
+    const view: View = { found, json: flags.json === true, glob: flags.metric?.join(' or ') }
     const viewer = new Viewer(found, flags.metric ?? (view.json ? '*' : undefined), flags.allLaunches)
     if (flags.watch === true) return watch(view, viewer)
     process.stdout.write((await shownNow(view, viewer)).text)

@@ -1,9 +1,10 @@
-import { count, plural } from '../../base/terminal.ts'
+import { brief, count, plural } from '../../base/terminal.ts'
 import { howItFailed, whoStopped } from '../../record/failure-text.ts'
 import { omissionText } from '../../record/omissions.ts'
 import type {
   BackendStatus, BooksStatus, ClockStatus, Failure, MemberStatus, MetricStatus, NodeStatus,
 } from '../../record/run-status.ts'
+import { mainMetrics } from '../../state/main-metrics.ts'
 import { artifactFields } from './artifacts-text.ts'
 import type { AxisLabel } from './axes.ts'
 import { size } from '../artifacts/text.ts'
@@ -14,7 +15,7 @@ import { loaderFields } from './loader-text.ts'
 import { provenanceFields } from './provenance-text.ts'
 import { roleColumn, roleFields } from './roles-text.ts'
 import { compareRoles } from '../../state/membership/roles.ts'
-import { brief, duration, style, table } from '../io/output.ts'
+import { duration, style, table } from '../io/output.ts'
 import type { ShownStatus } from '../../reader/live-status.ts'
 import { durationAt } from '../../record/duration.ts'
 import { checkOffText } from '../../record/check-text.ts'
@@ -225,11 +226,15 @@ const section = (text: string, all: number, listed: number, what: string): strin
   return ['\n', text, all > listed ? `… ${count(all - listed)} more ${what} (see --json)\n` : '']
 }
 
-/** Those that need a look first: not live or ended, then the furthest behind. */
+/** First each rank's newest attempt, then those not live or ended, then the furthest behind. */
 export function memberTable(
   members: readonly MemberStatus[], failed: readonly Failure[], listedMax: number,
 ): string {
-  const odd = (member: MemberStatus): number => GOOD.has(member.state) ? 1 : 0
+  const seatOf = ({ role, rank }: MemberStatus): string => `${role} ${rank}`
+  const byAttempt = members.toSorted((a, b) => a.attempt - b.attempt)
+  const newest = new Map(byAttempt.map((member) => [seatOf(member), member.attempt]))
+  const odd = (member: MemberStatus): number =>
+    2 * ((newest.get(seatOf(member)) ?? 0) - member.attempt) + Number(GOOD.has(member.state))
   const listed = members.length <= listedMax ? members : [...members]
     .sort((a, b) => odd(a) - odd(b) || (a.lastStep ?? -1) - (b.lastStep ?? -1)).slice(0, listedMax)
   const role = roleColumn(members)
@@ -256,7 +261,7 @@ function stateOf({ rank, pid, host, state }: MemberStatus, failed: readonly Fail
 export function metricTable({ metrics, state }: ShownStatus, listedMax: number, x?: AxisLabel): string {
   const held = (value: MetricStatus['min'], rank: number | null): string =>
     rank === null ? brief(value) : `${brief(value)} (${rank})`
-  const listed = metrics.slice(0, listedMax)
+  const listed = mainMetrics(metrics, listedMax)
     .map((row) => state === 'live' && row.lastSealed ? { ...row, ...row.lastSealed, sealed: true } : row)
   const role = roleColumn(metrics)
   const someBest = listed.some(({ best }) => best !== undefined)

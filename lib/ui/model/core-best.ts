@@ -1,4 +1,6 @@
 /** Which value of a metric stands for a run, and which run is best. Pure. */
+import { greatest } from '../../base/extremes.ts'
+import { endsBefore } from '../../reader/core-compare.ts'
 import { assignedValue } from '../../reader/core-filter-fields.ts'
 import type { RunLine } from '../types.ts'
 
@@ -27,8 +29,8 @@ export interface BestOf {
   cells: (ShownValue | null)[]
   /** The winning value. Null without a direction, or if the runs do not differ. */
   best: number | null
-  /** The step at which most runs end this metric. The values of other runs are marked. */
-  usualEnd: number | null
+  /** The last step of this metric in any run. The values of runs that end early are marked. */
+  lastEnd: number
 }
 
 /** Last words of metric names that imply a direction. docs/reference/dashboard.md lists them. */
@@ -68,17 +70,10 @@ export function shownValue(run: Run, metric: string): ShownValue | null {
 export const endOf = (run: Run, metric: string): number | null =>
   assignedValue(run, metric) === undefined ? (metricOf(run, metric)?.step ?? null) : null
 
-/** The last step of a run's metric if most runs end at another; otherwise null. */
-export function otherEnd(run: Run, { metric, usualEnd }: Pick<BestOf, 'metric' | 'usualEnd'>): number | null {
+/** The last step of a run's metric if it ends early; otherwise null. */
+export function otherEnd(run: Run, { metric, lastEnd }: Pick<BestOf, 'metric' | 'lastEnd'>): number | null {
   const end = endOf(run, metric)
-  return end === usualEnd ? null : end
-}
-
-/** The most common step, and of equally common ones the highest. */
-export function usualStep(steps: readonly number[]): number | null {
-  const counts = new Map<number, number>()
-  for (const step of steps) counts.set(step, (counts.get(step) ?? 0) + 1)
-  return [...counts].sort(([a, ofA], [b, ofB]) => ofB - ofA || b - a)[0]?.[0] ?? null
+  return end !== null && endsBefore(end, lastEnd) ? end : null
 }
 
 /** Whether `define(best=...)` applies to the metric. Runs of earlier versions store only the best value. */
@@ -120,6 +115,6 @@ export function bestOf(runs: readonly Run[], metric: string): BestOf {
     kind: kinds.length > 1 ? 'mixed' : (kinds[0] ?? 'last'),
     cells,
     best: hasWinner ? numbers.reduce((a, b) => Math[goal](a, b)) : null,
-    usualEnd: usualStep(runs.flatMap((run) => endOf(run, metric) ?? [])),
+    lastEnd: greatest(runs.flatMap((run) => endOf(run, metric) ?? [])),
   }
 }

@@ -5,6 +5,8 @@ import type { Limits } from './core-scale.ts'
 export interface ChartOptions extends Limits {
   /** Overrides the toolbar's log scale. */
   isLog?: boolean | undefined
+  /** Overrides the toolbar's x axis. */
+  x?: string | undefined
   isLogX?: boolean | undefined
   /** The y range includes runs that are far from the others. */
   fitsAll?: boolean | undefined
@@ -26,6 +28,7 @@ export type Span = [axis: string, from: number, to: number]
 
 const TYPES = {
   name: 'string',
+  x: 'string',
   min: 'number',
   max: 'number',
   isLog: 'boolean',
@@ -58,6 +61,16 @@ export function parseSpan(text: string): Span | null {
   const [axis, from, to] = [parsed(text)].flat()
   const isValid = typeof axis === 'string' && typeof from === 'number' && typeof to === 'number'
   return isValid && from < to && to - from < Infinity ? [axis, from, to] : null
+}
+
+/** What the step panel shows. `gap`: the usual number of steps between two rows of the metric. */
+export type OpenPoint = [run: string, metric: string, step: number, gap: number]
+
+export function parsePoint(text: string): OpenPoint | null {
+  const parts = [parsed(text)].flat()
+  return parts.map((part) => typeof part).join() === 'string,string,number,number'
+    ? (parts as OpenPoint)
+    : null
 }
 
 /** Replaces the options of one chart. A chart without any option has no entry. */

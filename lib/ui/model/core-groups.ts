@@ -1,11 +1,11 @@
 /** Groups of runs and their statistics. Pure. */
 import { flattened } from '../../reader/core-filter-fields.ts'
-import { isRunLabel, isSeed } from '../../reader/core-labels.ts'
+import { isRunLabel, isSeed, LABEL_CHARS_MAX, varyingSettings } from '../../reader/core-labels.ts'
 import type { RunLine } from '../types.ts'
 
 export { groupCurve, type GroupCurve, type GroupSeries } from './core-group-curve.ts'
 export { meanAndStd } from './core-statistics.ts'
-export { isRunLabel, isSeed }
+export { isRunLabel, isSeed, varyingSettings }
 
 type Groupable = Pick<RunLine, 'group' | 'params'>
 
@@ -13,6 +13,8 @@ export interface RunGroup<Run = RunLine> {
   /** Unique among the groups. Labels are not: the number 1 and the text "1" look alike. */
   key: string
   label: string
+  /** For legends and lists: only the values, if the labels are too long for those. */
+  shortLabel: string
   runs: Run[]
 }
 
@@ -68,7 +70,9 @@ export function varyingParams(runs: readonly Pick<RunLine, 'params'>[]): string[
 }
 
 const allButSeed = (runs: readonly Groupable[]): string[] =>
-  varyingParams(runs).filter((name) => !isSeed(name) && !isRunLabel(name))
+  varyingSettings(runs)
+    .filter((name) => !isSeed(name))
+    .sort(natural.compare)
 
 /** Whether some runs differ only in their seed, so that BY_ALL_BUT_SEED is worth offering. */
 export const hasSeedRepeats = (runs: readonly Groupable[]): boolean =>
@@ -87,13 +91,18 @@ export function groupRuns<Run extends Groupable>(runs: readonly Run[], key: stri
     key === BY_GROUP ? [run.group || undefined] : names.map((name) => paramOf(run, name))
   const labelOf = (run: Run): string =>
     key === BY_GROUP ? run.group || 'No group' : names.map((name) => settingOf(run, name)).join(', ')
-  const groups = new Map<string, RunGroup<Run>>()
+  const groups = new Map<string, Omit<RunGroup<Run>, 'shortLabel'>>()
   for (const run of runs) {
     const id = JSON.stringify(valuesOf(run).map(identityOf))
     if (!groups.has(id)) groups.set(id, { key: id, label: labelOf(run) || 'All seeds', runs: [] })
     groups.get(id)!.runs.push(run)
   }
-  return [...groups.values()].toSorted((a, b) => {
+  const isLong = names.length > 0 && [...groups.values()].some(({ label }) => label.length > LABEL_CHARS_MAX)
+  const labeled = [...groups.values()].map((group) => ({
+    ...group,
+    shortLabel: isLong ? group.runs.slice(0, 1).flatMap(valuesOf).map(paramText).join(', ') : group.label,
+  }))
+  return labeled.toSorted((a, b) => {
     const others = valuesOf(b.runs[0]!)
     return valuesOf(a.runs[0]!).reduce<number>((order, one, at) => order || compareParams(one, others[at]), 0)
   })

@@ -3,7 +3,9 @@
  *
  * Only what differs from the usual view is in it, so that links stay short. What it says wrongly is left out.
  */
-import { parseOptions, parseSpan, type NamedOptions, type Span } from './core-chart-options.ts'
+import {
+  type NamedOptions, type OpenPoint, parseOptions, parsePoint, parseSpan, type Span,
+} from './core-chart-options.ts'
 
 export interface View {
   /** The top-level page that is shown when no run and no artifact is open. */
@@ -67,10 +69,13 @@ export interface View {
   order: 'rank' | 'highest' | 'host'
   /** What ranks are grouped by: `role`, `host` or `mesh:<dimension>`; '': not grouped. */
   rankGroup: string
+  /** The hyperparameters that label the runs; empty: automatic labels. */
+  labelBy: string[]
+  point: OpenPoint | null
 }
 
 export const USUAL: Readonly<View> = {
-  rankGroup: '',
+  rankGroup: '', labelBy: [], point: null,
   ignoresOutliers: false, charts: [], patterns: [], span: null, rankRole: '',
   runs: [], tab: 'charts', chosen: [], filter: '', sort: '-startedAt', x: '', from: null, to: null,
   smooth: 0, isLog: false, rank: null, step: null, map: '', order: 'rank', artifact: null, page: 0,
@@ -111,6 +116,8 @@ export function linkOf(view: View): string {
   if (map !== '') more.set('map', map)
   if (order !== USUAL.order) more.set('order', order)
   if (view.rankGroup !== '') more.set('ranks', view.rankGroup)
+  for (const name of view.labelBy) more.append('label', name)
+  if (view.point !== null) more.set('point', JSON.stringify(view.point))
   if (page !== 0) more.set('page', String(page + 1))
   const query = more.toString()
   return `#${pathOf(view)}${query === '' ? '' : `?${query}`}`
@@ -155,6 +162,7 @@ export function viewOf(link: string): View {
     smooth: Math.min(0.99, Math.max(0, number('smooth') ?? 0)), isLog: more.get('log') === '1',
     rank: number('rank'), step: number('step'), map: more.get('map') ?? '',
     rankGroup: more.get('ranks') ?? '',
+    labelBy: more.getAll('label'), point: parsePoint(more.get('point') ?? ''),
     ignoresOutliers: more.get('outliers') === '0', charts: more.getAll('chart').flatMap(parseOptions),
     patterns: more.getAll('pattern'), span: parseSpan(more.get('span') ?? ''),
     rankRole: more.get('role') ?? '',

@@ -80,17 +80,11 @@ export function roundedCell(
   return rounded.length < cell.length - 2 ? rounded : cell
 }
 
-/** The rows that contain every word of `search`, in any letter case. */
+/** The rows with a cell that contains the phrase, in any letter case. */
 export function rowsWith(rows: string[][], search: string): string[][] {
-  const words = search
-    .toLowerCase()
-    .split(/\s+/)
-    .filter((word) => word !== '')
-  if (words.length === 0) return rows
-  return rows.filter((row) => {
-    const text = row.join('\n').toLowerCase()
-    return words.every((word) => text.includes(word))
-  })
+  const plain = (text: string): string => text.toLowerCase().replace(/\s+/g, ' ')
+  const phrase = plain(search).trim()
+  return phrase === '' ? rows : rows.filter((row) => row.some((cell) => plain(cell).includes(phrase)))
 }
 
 /** The column that most likely identifies a row across steps: by its name, or else the first with text. */

@@ -1,6 +1,7 @@
 /** Finds the media of runs by name and step, for server and report. Pure. */
 import { groupBy } from '../../state/group-by.ts'
 import { MEDIA_SECTIONS_SHOWN, MEDIA_STEPS_LISTED, MEDIA_TILES_SHOWN } from '../limits.ts'
+import type { PlotSpec } from './core-plot.ts'
 
 export type MediaKind = 'image' | 'video' | 'audio' | 'table' | 'html'
 
@@ -15,6 +16,8 @@ export interface MediaFile {
   sha256: string
   size: number
   caption?: string
+  /** Of a table that is drawn as a chart. */
+  plot?: PlotSpec
 }
 
 /** `GET api/media?run=…&run=…&show=…` */

@@ -3,7 +3,7 @@ import { differs } from '../../reader/core-compare.ts'
 import { fieldOf, namesOf, partsOf, sortRuns, textOf } from '../../reader/core-filter-fields.ts'
 import { csvLine } from '../../record/csv.ts'
 import { declaredMetrics, goalOf } from './core-best.ts'
-import { groupRuns, isRunLabel, isSeed, meanAndStd, type RunGroup } from './core-groups.ts'
+import { groupRuns, isSeed, meanAndStd, type RunGroup, varyingSettings } from './core-groups.ts'
 import { importanceOf } from './core-importance.ts'
 import { commonMetrics, inSight } from './core-list.ts'
 import { TABLE_COLUMNS_AT_FIRST, TABLE_COLUMNS_FEW } from '../limits.ts'
@@ -54,8 +54,9 @@ export function columnsOf(runs: readonly RunLine[]): TableColumn[] {
   const declared = declaredMetrics(runs)
   const others = inSight(namesOf(runs, 'metric')).filter((name) => !declared.includes(name))
   const common = commonMetrics(runs, TABLE_COLUMNS_FEW).filter((name) => !declared.includes(name))
+  const leading = declared.length > 0 ? [] : common.slice(0, 2)
   const alphabetical = [...namesOf(runs, 'param')].toSorted()
-  const differing = alphabetical.filter((name) => !isRunLabel(name) && differs(runs, `param:${name}`))
+  const differing = varyingSettings(runs).sort()
   const varying = byImportance(runs, differing, declared[0] ?? common[0])
   const params = [...new Set([...varying, ...alphabetical])]
   const summary = [...namesOf(runs, 'summary')].toSorted()
@@ -67,6 +68,16 @@ export function columnsOf(runs: readonly RunLine[]): TableColumn[] {
   return [
     field('status', 'Status', true),
     field('project', 'Project', differs(runs, 'project')),
+    ...named('Metrics', 'metric', declared, declared.slice(0, TABLE_COLUMNS_AT_FIRST)),
+    ...named('Metrics', 'last', declared, []),
+    ...named('Metrics', 'metric', leading, leading),
+    ...named('Hyperparameters', 'param', params, shownParams),
+    ...named(
+      'Metrics',
+      'metric',
+      others.filter((name) => !leading.includes(name)),
+      common.slice(0, Math.max(1, TABLE_COLUMNS_FEW - declared.length)),
+    ),
     field(
       'group',
       'Group',
@@ -77,10 +88,6 @@ export function columnsOf(runs: readonly RunLine[]): TableColumn[] {
       'Tags',
       hasAny(({ tags }) => tags.length),
     ),
-    ...named('Metrics', 'metric', declared, declared.slice(0, TABLE_COLUMNS_AT_FIRST)),
-    ...named('Metrics', 'last', declared, []),
-    ...named('Hyperparameters', 'param', params, shownParams),
-    ...named('Metrics', 'metric', others, common.slice(0, Math.max(1, TABLE_COLUMNS_FEW - declared.length))),
     ...named('Summary', 'summary', summary, summary.slice(0, TABLE_COLUMNS_FEW)),
     field('startedAt', 'Started', true),
     field('durationMs', 'Duration', true),

@@ -1,9 +1,10 @@
 /** What the Sweep page shows of a set of runs. Pure. */
 import { fieldOf, flattened, namesOf, partsOf } from '../../reader/core-filter-fields.ts'
 import { bestOf, declaredMetrics, kindLabel, otherEnd, type Goal } from './core-best.ts'
-import { isRunLabel, isSeed, paramOf, varyingParams } from './core-groups.ts'
+import { isSeed, paramOf, varyingSettings } from './core-groups.ts'
 import { importanceOf, type Importance } from './core-importance.ts'
 import { inSight } from './core-list.ts'
+import { sortNaturally } from './core-search.ts'
 import { scaleOf, type Scale } from './core-sweep-scale.ts'
 import type { RunLine } from '../types.ts'
 
@@ -23,8 +24,10 @@ export interface Sweep {
   goal: Goal | null
   /** Which value of the target stands for a run, such as "best" or "last". */
   kind: string
-  /** For each run, the last step of its target if most runs end at another; otherwise null. */
+  /** For each run, the last step of its target if it ends early; otherwise null. */
   otherEnds: (number | null)[]
+  /** For each run, its place among the finite targets, from 0 for the worst to 1 for the best. */
+  merits: number[]
   /** The hyperparameters that differ, most important first. */
   params: (Dimension & Importance)[]
 }
@@ -77,8 +80,7 @@ export function sweepOf(all: readonly RunLine[], column: string, chosenGoal: Goa
       return Number(Number.isNaN(a)) - Number(Number.isNaN(b)) || (goal === 'min' ? a - b : b - a) || 0
     })
   const [runs, targets] = [rows.map(({ run }) => run), rows.map(({ value }) => value)]
-  const params = varyingParams(runs)
-    .filter((param) => !isRunLabel(param))
+  const params = sortNaturally(varyingSettings(runs))
     .map((param) => {
       const values = runs.map((run) => paramOf(run, param))
       const scale = scaleOf(values, { isCategorical: isSeed(param) })
@@ -86,8 +88,10 @@ export function sweepOf(all: readonly RunLine[], column: string, chosenGoal: Goa
       return { column: `param:${param}`, name: param, values, scale, ...importance }
     })
     .sort((a, b) => (b.score ?? -1) - (a.score ?? -1) || Number(isSeed(a.name)) - Number(isSeed(b.name)))
+  const places = new Map([...new Set(targets.filter(Number.isFinite))].map((value, at) => [value, at]))
   return {
     runs,
+    merits: targets.map((value) => 1 - (places.get(value) ?? NaN) / Math.max(1, places.size - 1)),
     target: { column, name, values: targets, scale: scaleOf(targets, { metric: name }) },
     goal,
     kind: kind === 'summary' ? kind : kindLabel(best),

@@ -44,6 +44,7 @@ const PLACE: readonly (keyof View)[] = [
   'map',
   'order',
   'rankGroup',
+  'point',
 ]
 
 /** The place of one view with the settings of another. */
@@ -52,8 +53,8 @@ export const withSettings = (place: View, settings: View): View => ({
   ...Object.fromEntries(PLACE.map((field) => [field, place[field]])),
 })
 
-/** The settings alone, as a link to the home page. */
-export const settingsOf = (view: View): string => linkOf(withSettings(USUAL, view))
+/** The settings alone, as a link to the home page. Each project has its own. */
+export const settingsOf = (view: View): string => linkOf({ ...withSettings(USUAL, view), project: '' })
 
 /** A link that opens the same view for any viewer. */
 export function linkWithLayout(view: View, layout: Layout): string {

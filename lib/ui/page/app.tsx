@@ -12,6 +12,7 @@ import { storageProblem } from './preferences.ts'
 import { ProjectPicker } from './project-picker.tsx'
 import { RunPage } from './run-page.tsx'
 import { OpenPanel } from './side-panel.tsx'
+import { LinkedStep } from './step/panel.tsx'
 import { cachedView, client, dir, problem, runs, view } from './store.ts'
 import { SweepPage } from './sweep/sweep-page.tsx'
 import { Search } from './toolbar.tsx'
@@ -55,7 +56,7 @@ export function App(): JSX.Element {
       {page.value === 'sweep' && <SweepPage />}
       {page.value === 'run' && <RunPage id={runId.value} key={runId.value} />}
       {page.value === 'artifacts' && <ArtifactsPage of={artifact.value} key={artifact.value} />}
-      <OpenPanel />
+      <OpenPanel otherwise={<LinkedStep />} />
     </>
   )
 }
@@ -78,6 +79,7 @@ function Header(): JSX.Element {
       <Link class="brand" to={{}}>
         rankzero
       </Link>
+      {page.value !== 'run' && page.value !== 'artifacts' && <h1 class="sr-only">{title.value}</h1>}
       <ProjectPicker />
       <nav class="tabs" aria-label="Pages">
         {tab('workspace', {})}

@@ -1,6 +1,6 @@
 /** The card of a line chart: its title, buttons and plot, and the dialog that enlarges them. */
 import type { ComponentChildren, JSX } from 'preact'
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { OddValue } from '../../record/run-status.ts'
 import { Actions } from './chart/actions.tsx'
 import { PlotArea } from './chart/area.tsx'
@@ -11,7 +11,7 @@ import { optionsFor } from './chart/options.ts'
 import { useScene } from './chart/scene.ts'
 import { useInSight } from './chart/sight.ts'
 import { Title } from './chart/title.tsx'
-import type { Rows } from './series.ts'
+import { Rows } from './series.ts'
 
 interface Props {
   /** The chart's own metric, or the search of a combined chart. */
@@ -27,7 +27,11 @@ interface Props {
   children?: ComponentChildren
 }
 
-export function Chart({ metric: name, matches, rows, odd, groups, children }: Props): JSX.Element {
+export function Chart({ metric: name, matches, rows: shared, odd, groups, children }: Props): JSX.Element {
+  const { x } = optionsFor(name)
+  const own = useMemo(() => (x ? new Rows(shared.ids, null, x) : null), [shared, x])
+  useEffect(() => () => own?.close(), [own])
+  const rows = own ?? shared
   const card = useRef<HTMLElement>(null)
   const [isExpanded, setExpanded] = useState(false)
   const metrics = matches ?? [...new Set([name, ...(optionsFor(name).with ?? [])])]
@@ -37,22 +41,25 @@ export function Chart({ metric: name, matches, rows, odd, groups, children }: Pr
     for (const metric of shown) rows.show(metric, true)
     return () => shown.forEach((metric) => rows.show(metric, false))
   }, [JSON.stringify(metrics), rows, isSeen])
-  const isCombined = matches !== undefined
+  const [isCombined, isComparison] = [matches !== undefined, rows.ids.length > 1]
   const title = isCombined ? name : metrics.join(', ')
   const scene = useScene({ name, title, metrics }, rows, groups)
   const isLoading = metrics.some((metric) => rows.rows(metric).value.isLoading)
   const content = (isInDialog: boolean, toggleExpanded: () => void): JSX.Element => (
     <>
-      <Title scene={scene} isComparison={rows.ids.length > 1} odd={odd} />
+      <Title scene={scene} isComparison={isComparison} odd={odd} />
       <Actions {...{ scene, isLoading, isCombined, toggleExpanded }} isExpanded={isInDialog}>
         {children}
       </Actions>
       {isLoggedOnce(scene) ? <Bars scene={scene} /> : <PlotArea scene={scene} isLoading={isLoading} />}
-      {!isLoggedOnce(scene) && <Legend scene={scene} isComparison={rows.ids.length > 1} />}
+      {!isLoggedOnce(scene) && (
+        <Legend {...{ scene, isComparison }} showAll={isInDialog ? null : toggleExpanded} />
+      )}
     </>
   )
+  const kind = `chart chart-card${isCombined ? ' combined' : ''}`
   return (
-    <section ref={card} class={`chart chart-card${isCombined ? ' combined' : ''}`} aria-busy={isLoading}>
+    <section ref={card} class={kind} aria-busy={isLoading} data-chart={name}>
       {content(false, () => setExpanded(true))}
       {isExpanded && (
         <Expanded label={title} onClose={() => setExpanded(false)}>

@@ -5,18 +5,8 @@ import type { MediaAnswer, MediaAnswers, MediaAsked } from '../model/core-media.
 import type { Basis } from '../model/core-rank-map.ts'
 import { seriesKey } from '../model/core-saved.ts'
 import type {
-  CountsAnswer,
-  CountsAsked,
-  FullStatus,
-  LinesAnswer,
-  LinesAsked,
-  MetricNames,
-  RankValue,
-  RunMetrics,
-  RunPage,
-  RunPageAsked,
-  RunsAnswer,
-  SeriesAsked,
+  CountsAnswer, CountsAsked, FirstProject, FullStatus, LinesAnswer, LinesAsked, MetricNames, RankValue,
+  RunMetrics, RunPage, RunPageAsked, RunsAnswer, SeriesAsked,
 } from '../types.ts'
 
 /** All throw an Error that says what is wrong. */
@@ -93,10 +83,11 @@ export const served: Client = {
 
 /** Only for a server: a saved report has all metrics of its runs. */
 export const runQueries = {
-  page: (asked: Omit<RunPageAsked, 'offset' | 'limit'>, isNext: boolean) => {
+  page: (asked: Omit<RunPageAsked, 'offset' | 'limit'>) => {
     const { archived, metrics: metric, ...rest } = asked
-    return json<RunPage>('run-page', { ...rest, metric, archived: +archived, next: isNext ? 1 : null })
+    return json<RunPage>('run-page', { ...rest, metric, archived: +archived, next: 1 })
   },
+  firstProject: (run = '') => json<FirstProject>('first-project', { run }),
   metrics: (run: readonly string[]) => json<RunMetrics>('run-metrics', { run }),
   names: (search: string, limit: number) => json<MetricNames>('metric-names', { search, limit }),
 }

@@ -180,7 +180,8 @@ function Right({ one: { step, ranks, matrix, right } }: { one: ShownConfusion })
 const sumOf = (counts: readonly number[]): number => counts.reduce((sum, each) => sum + each, 0)
 const share = (part: number, all: number): string => `${Number(((100 * part) / (all || 1)).toFixed(1))}%`
 
-function Matrix({ one: { labels, matrix, others } }: { one: ShownConfusion }): JSX.Element {
+export function Matrix({ one }: { one: Pick<ShownConfusion, 'labels' | 'matrix' | 'others'> }): JSX.Element {
+  const { labels, matrix, others } = one
   const names = others === 0 ? labels : [...labels, `${count(others)} others`]
   return (
     <div class="matrix" tabIndex={0} role="region" aria-label="counts by actual and predicted class">

@@ -3,10 +3,16 @@ import { count } from './words.ts'
 
 export const endLabel = (step: number): string => `@${count(step)}`
 
-/** Marks the value of a run that ends at another step than most. Null: it does not. */
-export const EndMark = ({ step }: { step: number | null }): JSX.Element | null =>
+/** Marks the value of a run that ends early. Null: it does not. */
+export const EndMark = ({
+  step,
+  of = 'This run',
+}: {
+  step: number | null
+  of?: string
+}): JSX.Element | null =>
   step === null ? null : (
-    <small class="end-mark" title={`This run ends at step ${count(step)}, and most runs at another step`}>
+    <small class="end-mark" title={`${of} ends early, at step ${count(step)}`}>
       {endLabel(step)}
     </small>
   )

@@ -5,7 +5,7 @@ import { BulkActions } from './bulk-actions.tsx'
 import { download } from './download.ts'
 import { Icon } from './icon.tsx'
 import { RunFilter } from './run-filter.tsx'
-import { allRuns, filteredRuns, go, isLoaded, isPaging, runs, view } from './store.ts'
+import { allRuns, filteredRuns, go, isLoaded, isPaging, noMatchHint, runs, view } from './store.ts'
 import { GroupBy } from './sweep/group-by.tsx'
 import { ColumnPicker } from './table/column-picker.tsx'
 import { Grid } from './table/grid.tsx'
@@ -83,7 +83,7 @@ function CollapseAll(): JSX.Element {
 function NoRuns({ total }: { total: number }): JSX.Element {
   return (
     <div class="empty">
-      <h2>{total === 0 ? 'No runs yet' : 'No matching runs'}</h2>
+      <h2>{total === 0 ? 'No runs yet' : `No matching runs${noMatchHint.value}`}</h2>
       <p>
         {total === 0
           ? 'Runs appear here as soon as they start.'

@@ -10,6 +10,8 @@ interface Props {
   label: string
   /** The content of the button; by default a "more" icon. */
   trigger?: ComponentChildren
+  /** The choice that the button shows. */
+  current?: string
   /** The class of the button. */
   class?: string
   tabIndex?: number | undefined
@@ -18,7 +20,7 @@ interface Props {
 }
 
 /** A button with a popover. Escape or a click elsewhere closes it, and no scrolling container clips it. */
-export function Menu({ label, trigger, class: kind, tabIndex, children }: Props): JSX.Element {
+export function Menu({ label, trigger, current, class: kind, tabIndex, children }: Props): JSX.Element {
   const button = useRef<HTMLButtonElement>(null)
   const panel = useRef<HTMLDivElement>(null)
   const [isOpen, setOpen] = useState(false)
@@ -47,7 +49,7 @@ export function Menu({ label, trigger, class: kind, tabIndex, children }: Props)
         class={kind ?? (trigger === undefined ? 'icon' : '')}
         title={label}
         tabIndex={tabIndex}
-        aria-label={label}
+        aria-label={current === undefined ? label : `${label}: ${current}`}
         aria-expanded={isOpen}
       >
         {trigger ?? <Icon name="more" />}

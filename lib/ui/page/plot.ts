@@ -147,13 +147,13 @@ export function xLabels(axis: string, ticks: readonly number[]): string[] {
 
 /** uPlot needs it before it picks the ticks, so it is measured on ticks that are at least as fine. */
 const xLabelWidth = ({ axis, x }: Scene): number =>
-  Math.max(widthOf(xLabels(axis, evenTicks(x, 20))), axis === 'step' ? widthOf(xLabels(axis, x)) : 0)
+  widthOf(xLabels(axis, evenTicks(x, 20))) || widthOf(xLabels(axis, x))
 
 function xAxisOf(scene: () => Scene): uPlot.Axis {
   return {
     ...axisStyle(),
     size: 26,
-    space: () => Math.max(56, xLabelWidth(scene()) + X_GAP_PX),
+    space: () => Math.max(48, xLabelWidth(scene()) + X_GAP_PX),
     values: (_, ticks) => xLabels(scene().axis, ticks),
     ...(scene().axis === 'step' && { incrs: WHOLE_STEPS }),
     ...(scene().axis === 'time' && { incrs: TIME_STEPS_S }),

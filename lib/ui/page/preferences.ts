@@ -1,5 +1,6 @@
 /**
  * One viewer's layout: pins, collapsed sections, chart options, columns and visible runs.
+ * Each project has its own. It starts from the one layout that earlier releases stored.
  *
  * The server stores it under an ID in a cookie, because a browser's own storage is tied to the port. The
  * browser keeps each change until the server has it, so a reload loses none. For a viewer who may not write,
@@ -14,8 +15,11 @@ const EARLIER_PREFIX = 'rankzero.'
 const COOKIE = 'rankzero-viewer'
 /** The longest that browsers allow (s). Each visit renews it. */
 const COOKIE_AGE = 400 * 86_400
+/** These are the same in all projects. */
+const COMMON = new Set(['sidebar', 'sidebarWidth'])
+const PROJECT_PREFIX = 'project:'
 /** These are never part of a link or a saved view. */
-const PERSONAL = new Set(['settings', 'sidebar', 'sidebarWidth'])
+const PERSONAL = new Set(['settings', ...COMMON])
 
 interface Known {
   value: Signal<unknown>
@@ -41,6 +45,8 @@ export const storageProblem = signal('')
 const known = new Map<string, Known>()
 let own: Layout = {}
 let unsent: Layout = {}
+/** What the stored keys of the current project begin with. */
+let prefix = ''
 let viewerId = ''
 let isSending = false
 
@@ -68,16 +74,33 @@ export function preference<Value>(key: string, initial: Value): Signal<Value> {
 const temporaryFor = (key: string): Temporary | null => (PERSONAL.has(key) ? null : temporary.peek())
 
 function valueOf(key: string, initial: unknown): unknown {
-  const found = (temporaryFor(key)?.layout ?? own)[key]
+  const shown = temporaryFor(key)
+  const found = shown === null ? own[prefix + key in own ? prefix + key : key] : shown.layout[key]
   return hasShapeOf(found, initial) ? found : initial
 }
 
 const shareable = (layout: Layout): Layout =>
   Object.fromEntries(Object.entries(layout).filter(([key, value]) => value !== null && !PERSONAL.has(key)))
 
-export const ownLayout = (): Layout => shareable(own)
+export function ownLayout(): Layout {
+  const entries = Object.entries(own)
+  const earlier = entries.filter(([key]) => !key.startsWith(PROJECT_PREFIX))
+  const ofProject = entries.flatMap(([key, value]) =>
+    key.startsWith(prefix) ? [[key.slice(prefix.length), value] as const] : [],
+  )
+  return shareable(Object.fromEntries([...earlier, ...ofProject]))
+}
+
+/** Makes the layout of a project the viewer's own. '' stands for all projects. */
+export function selectLayout(project: string): void {
+  const next = `${PROJECT_PREFIX}${JSON.stringify(project)}:`
+  if (next === prefix) return
+  prefix = next
+  showTemporary(temporary.peek())
+}
+
 /** What a link or a saved view needs to show the same. */
-export const shownLayout = (): Layout => shareable(temporary.peek()?.layout ?? own)
+export const shownLayout = (): Layout => shareable(temporary.peek()?.layout ?? ownLayout())
 
 /** Null returns to the viewer's own layout. */
 export function showTemporary(next: Temporary | null): void {
@@ -93,7 +116,10 @@ export function replaceLayout(layout: Layout): void {
   showTemporary(null)
 }
 
-function changeOwn(change: Layout): void {
+function changeOwn(values: Layout): void {
+  const change = Object.fromEntries(
+    Object.entries(values).map(([key, value]) => [COMMON.has(key) ? key : prefix + key, value]),
+  )
   own = { ...own, ...change }
   unsent = { ...unsent, ...change }
   if (storage.peek() === null) return

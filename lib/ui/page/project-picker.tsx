@@ -1,9 +1,9 @@
 import { computed } from '@preact/signals'
 import type { JSX } from 'preact'
 import { Icon } from './icon.tsx'
-import { targetOf } from './link.tsx'
 import { Menu } from './menu.tsx'
-import { allRuns, go, project, showArchived, view } from './store.ts'
+import { allRuns, project, showArchived } from './store.ts'
+import { openProject } from './views/address.ts'
 import { count } from './words.ts'
 
 /** The number of listed runs in each project, the most recently used project first. */
@@ -18,14 +18,15 @@ const projects = computed(() => {
 
 /** Limits the workspace, the run table and the Sweep page to one project. */
 export function ProjectPicker(): JSX.Element {
+  const current = project.value || 'All projects'
   const trigger = (
     <>
-      <bdi class="ellipsis">{project.value || 'All projects'}</bdi>
+      <bdi class="ellipsis">{current}</bdi>
       <Icon name="down" />
     </>
   )
   return (
-    <Menu label="Project" class="picker project" trigger={trigger}>
+    <Menu label="Project" class="picker project" {...{ current, trigger }}>
       <Choices />
     </Menu>
   )
@@ -33,12 +34,7 @@ export function ProjectPicker(): JSX.Element {
 
 function Choices(): JSX.Element {
   const choice = (name: string, runs: number): JSX.Element => (
-    <button
-      type="button"
-      key={name}
-      aria-current={name === project.value}
-      onClick={() => go(targetOf({ project: name, section: view.peek().section }))}
-    >
+    <button type="button" key={name} aria-current={name === project.value} onClick={() => openProject(name)}>
       <bdi class="ellipsis spacer">{name || 'All projects'}</bdi>
       <small>{count(runs)}</small>
     </button>

@@ -9,8 +9,10 @@ import { batch, computed } from '@preact/signals'
 import { partsOf } from '../../reader/core-filter-fields.ts'
 import { pageOf } from '../model/core-link.ts'
 import { RUNS_VISIBLE_AT_FIRST } from '../limits.ts'
+import { extrasOf } from '../model/core-views.ts'
 import type { RunLine, RunPageAsked } from '../types.ts'
 import { runQueries } from './client.ts'
+import { replaceLayout } from './preferences.ts'
 import {
   allMetrics,
   client,
@@ -78,7 +80,7 @@ function merge(changed: readonly RunLine[], gone: readonly string[]): void {
 
 async function loadFirstRows(): Promise<void> {
   const asked = query.peek()
-  const page = await runQueries.page(JSON.parse(asked) as RunPageAsked, answered !== null)
+  const page = await runQueries.page(JSON.parse(asked) as RunPageAsked)
   namesVersion = page.namesVersion
   answered = queryKey(asked)
   serverFilterError.value = page.error
@@ -177,6 +179,7 @@ function messageOf(error: unknown): string {
 
 export function begin(): void {
   addEventListener('popstate', followAddress)
+  if (client.isSaved) replaceLayout(extrasOf(document.body.dataset['view'] ?? '').layout ?? {})
   void update('poll')
   if (client.isSaved) return
   const poll = (): void => {

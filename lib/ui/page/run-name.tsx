@@ -4,14 +4,15 @@ import type { JSX } from 'preact'
 import { runLabels } from '../../reader/core-labels.ts'
 import type { RunLine } from '../types.ts'
 import { highlightedRun } from './highlight.ts'
-import { filteredRuns, runs } from './store.ts'
+import { filteredRuns, runs, view } from './store.ts'
 
 /** Characters at the end of a name that stay when it is cut. Seeds and variants are usually there. */
 const TAIL_CHARS = 10
 
 export const nameOf = ({ name, project, id }: RunLine): string => name || project || id
 
-let labeled: { runs: readonly RunLine[]; labels: ReadonlyMap<string, string> } = {
+let labeled: { by: string; runs: readonly RunLine[]; labels: ReadonlyMap<string, string> } = {
+  by: '',
   runs: [],
   labels: new Map(),
 }
@@ -19,11 +20,15 @@ let labeled: { runs: readonly RunLine[]; labels: ReadonlyMap<string, string> } =
 const isNamedAlike = (a: RunLine, b: RunLine | undefined): boolean =>
   a === b || (a.id === b?.id && a.name === b.name && JSON.stringify(a.params) === JSON.stringify(b.params))
 
+const labelBy = computed(() => JSON.stringify(view.value.labelBy))
+
 // Most updates of live runs change no label.
-const labels = computed(() => {
+export const labels = computed(() => {
   const [now, before] = [filteredRuns.value, labeled.runs]
-  const isSame = now.length === before.length && now.every((run, at) => isNamedAlike(run, before[at]))
-  labeled = { runs: now, labels: isSame ? labeled.labels : runLabels(now) }
+  const by = labelBy.value
+  const isSame =
+    by === labeled.by && now.length === before.length && now.every((run, at) => isNamedAlike(run, before[at]))
+  labeled = { by, runs: now, labels: isSame ? labeled.labels : runLabels(now, JSON.parse(by) as string[]) }
   return labeled.labels
 })
 
@@ -31,6 +36,10 @@ const labels = computed(() => {
 export const labelOfRun = (id: string): string => labels.value.get(id) ?? nameOfRun(id)
 
 export const nameOfRun = (id: string): string => runs.value.get(id)?.name || id
+
+/** The accessible name of a link to a run. Speech control needs the visible label in it. */
+export const spokenNameOf = (run: RunLine): string =>
+  [...new Set([labelOfRun(run.id), nameOf(run)])].join(', ')
 
 /** One line of text that is cut in the middle if it does not fit. */
 export function MiddleCut({ text }: { text: string }): JSX.Element {

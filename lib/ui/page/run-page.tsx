@@ -16,7 +16,7 @@ import { MediaSections } from './media.tsx'
 import { Overview } from './overview.tsx'
 import { Ranks } from './ranks.tsx'
 import { RunActions } from './run-actions.tsx'
-import { metricsOf, Sections } from './sections.tsx'
+import { metricsOf, Sections, systemMetricsOf } from './sections.tsx'
 import { Rows } from './series.ts'
 import { allMetrics, client, follow, isLoaded, runs, view, withAllMetrics } from './store.ts'
 import { Strip } from './strip.tsx'
@@ -71,7 +71,7 @@ export function RunPage({ id }: { id: string }): JSX.Element {
         </div>
       </div>
       {tab === 'charts' && <Charts rows={rows} metrics={metrics} status={status} />}
-      {tab === 'system' && status !== null && <Charts rows={rows} metrics={systemOf(status)} status={null} />}
+      {tab === 'system' && status && <Charts rows={rows} metrics={systemMetricsOf([status])} status={null} />}
       {tab === 'ranks' && <Ranks run={id} status={status} />}
       {tab === 'console' && <Console run={id} />}
       {tab === 'artifacts' && <RunArtifacts run={id} pending={status?.artifacts?.pending ?? []} />}
@@ -128,11 +128,6 @@ function Heading({ run, verdict, ranks }: { run: RunLine; verdict: Verdict; rank
     </div>
   )
 }
-
-const systemOf = (status: FullStatus): string[] =>
-  [...new Set(status.nodes?.flatMap(({ values }) => Object.keys(values)) ?? [])]
-    .sort()
-    .map((name) => `sys/${name}`)
 
 interface ChartsProps {
   rows: Rows

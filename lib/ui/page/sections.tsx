@@ -1,15 +1,29 @@
-/** Charts in collapsible sections: the pinned ones, then one section for each metric prefix. */
+/** Charts in collapsible sections: the pinned ones, the user's sections, and one for each metric prefix. */
+import { computed } from '@preact/signals'
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { inSight } from '../model/core-list.ts'
-import { hasGlob, parseSearch } from '../model/core-search.ts'
-import { byPrefix, heatmapSearches } from '../model/core-workspace.ts'
-import type { RunLine } from '../types.ts'
+import { hasGlob, parseSearch, sortNaturally } from '../model/core-search.ts'
+import { BLANK, isOwnSection, sectionsOf } from '../model/core-sections.ts'
+import { heatmapSearches } from '../model/core-workspace.ts'
+import type { FullStatus, RunLine } from '../types.ts'
+import { SectionItems } from './arrange/menus.tsx'
+import { SectionForm } from './arrange/section-form.tsx'
+import {
+  arrangement,
+  chartColumns,
+  edited,
+  hiddenCharts,
+  PINNED,
+  Place,
+  type Placed,
+} from './arrange/state.ts'
 import { CombinedCharts } from './chart/combined.tsx'
 import type { ChartGroup } from './chart/lines.ts'
 import { OfferedMetrics } from './chart/metric-picker.tsx'
 import { pinned } from './chart/options.ts'
 import { Icon } from './icon.tsx'
+import { Menu } from './menu.tsx'
 import { preference } from './preferences.ts'
 import type { Rows } from './series.ts'
 import { go, isLive, metricSearch, runs, view } from './store.ts'
@@ -21,6 +35,12 @@ const PAGE = 24
 const EAGER_CHARTS = 24
 
 const collapsed = preference<string[]>('collapsed', [])
+const isSystem = computed(() => view.value.tab === 'system')
+
+export const systemMetricsOf = (statuses: readonly FullStatus[]): string[] => {
+  const names = statuses.flatMap(({ nodes = [] }) => nodes.flatMap(({ values }) => Object.keys(values)))
+  return sortNaturally(new Set(names)).map((name) => `sys/${name}`)
+}
 
 export const metricsOf = (runs: readonly RunLine[]): string[] =>
   inSight(new Set(runs.flatMap(({ metrics }) => metrics.map(({ metric }) => metric))))
@@ -56,16 +76,26 @@ export function Sections({ names, chartOf, metrics = names, rows, groups }: Prop
       </div>
     )
   }
-  const prefixes = byPrefix(found)
-  const sections = [
-    { id: 'pinned', title: 'Pinned', names: pinned.value.filter((name) => found.includes(name)) },
-    ...[...prefixes].map(([prefix, its]) => ({ id: `${prefix}/`, title: prefix || 'Charts', names: its })),
-  ].filter((section) => section.names.length > 0)
+  // A search also finds hidden charts.
+  const drawn = search === '' ? found.filter((name) => !hiddenCharts.value.includes(name)) : found
+  const showsEmpty = search === '' && !isSystem.value
+  const shown = sectionsOf(drawn, arrangement.value).filter(
+    (one) => one.names.length > 0 || (showsEmpty && (isOwnSection(one) || one.text !== '')),
+  )
+  const pins = {
+    ...BLANK,
+    id: PINNED,
+    title: 'Pinned',
+    names: pinned.value.filter((name) => drawn.includes(name)),
+  }
+  const sections = pins.names.length > 0 ? [pins, ...shown] : shown
   let before = 0
   return (
-    <div class="sections">
+    <div class="sections" style={chartColumns.value > 0 ? { '--columns': chartColumns.value } : {}}>
       <CombinedCharts {...{ search, metrics, rows, groups }} />
-      {sections.map(({ id, title, names: its }) => {
+      {sections.map((section) => {
+        const { id, title, text, names: its } = section
+        const place = search === '' ? { section, shown } : null
         const isEager = before < EAGER_CHARTS
         before += its.length
         // A search opens every section that has a match.
@@ -75,10 +105,17 @@ export function Sections({ names, chartOf, metrics = names, rows, groups }: Prop
             id={search === '' ? id : null}
             title={title}
             size={its.length}
+            place={id === PINNED ? null : place}
           >
-            {search === '' && id !== 'pinned' && <HeatmapOffer prefix={id.slice(0, -1)} names={its} />}
+            {text !== '' && edited.value !== id && <p class="section-text">{text}</p>}
+            {its.length === 0 && text === '' && (
+              <p class="dim">Move a chart here with Section in its ⋯ menu.</p>
+            )}
+            {search === '' && !isOwnSection(section) && <HeatmapOffer prefix={id.slice(0, -1)} names={its} />}
             <OfferedMetrics.Provider value={metrics}>
-              <Grid names={its} chartOf={chartOf} isEager={isEager} />
+              <Place.Provider value={place}>
+                <Grid names={its} chartOf={chartOf} isEager={isEager} />
+              </Place.Provider>
             </OfferedMetrics.Provider>
           </Section>
         )
@@ -117,10 +154,12 @@ interface SectionProps {
   id: string | null
   title: string
   size: number
+  /** Given if the user can edit and move the section. */
+  place?: Placed | null
   children: ComponentChildren
 }
 
-export function Section({ id, title, size, children }: SectionProps): JSX.Element {
+export function Section({ id, title, size, place, children }: SectionProps): JSX.Element {
   const [isClosedHere, setClosedHere] = useState(false)
   const isOpen = id === null ? !isClosedHere : !collapsed.value.includes(id)
   const toggle = (): void => {
@@ -128,13 +167,21 @@ export function Section({ id, title, size, children }: SectionProps): JSX.Elemen
     else collapsed.value = isOpen ? [...collapsed.value, id] : collapsed.value.filter((one) => one !== id)
   }
   return (
-    <section class="section" aria-label={title}>
-      <h2>
-        <button type="button" class="disclosure" aria-expanded={isOpen} onClick={toggle}>
-          <Icon name="chevron" />
-          <span class="ellipsis">{title}</span> <span class="badge">{count(size)}</span>
-        </button>
-      </h2>
+    <section class="section" aria-label={title} data-section={id}>
+      <div class="section-head">
+        <h2>
+          <button type="button" class="disclosure" aria-expanded={isOpen} onClick={toggle}>
+            <Icon name="chevron" />
+            <span class="ellipsis">{title}</span> <span class="badge">{count(size)}</span>
+          </button>
+        </h2>
+        {place && (
+          <Menu label="Section options">
+            <SectionItems {...place} />
+          </Menu>
+        )}
+      </div>
+      {place && edited.value === id && <SectionForm {...place} />}
       {isOpen && children}
     </section>
   )

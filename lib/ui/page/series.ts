@@ -44,6 +44,7 @@ export class Rows {
   readonly ids: readonly string[]
   readonly #of = new Map<string, Signal<Shown>>()
   readonly #seen = new Map<string, number>()
+  readonly #x: string
   readonly #stop: () => void
   /** Identifies the current view. Answers for another one are dropped. */
   #key = ''
@@ -54,8 +55,12 @@ export class Rows {
   #isClosed = false
   #timer: ReturnType<typeof setTimeout> | undefined
 
-  /** @param previous Its curves of the same runs stay on screen until the new ones arrive. */
-  constructor(ids: readonly string[], previous: Rows | null = null) {
+  /**
+   * @param previous Its curves of the same runs stay on screen until the new ones arrive.
+   * @param x The axis, if not the toolbar's.
+   */
+  constructor(ids: readonly string[], previous: Rows | null = null, x = '') {
+    this.#x = x
     this.ids = ids
     for (const [metric, shown] of previous === null ? [] : previous.#of) {
       const kept = shown.peek().runs.filter(({ run }) => ids.includes(run))
@@ -106,7 +111,8 @@ export class Rows {
   /** @param isOnSpan Whether to load the charts on the axis of `View.span`, or all others. */
   async #load(isOnSpan: boolean): Promise<void> {
     const now = view.peek()
-    const { x, from, to, smooth, rank } = now
+    const { from, to, smooth, rank } = now
+    const x = this.#x || now.x
     const span = from === null ? null : now.span
     const lines = this.ids.flatMap((id) => chartedRun(id) ?? [])
     const seen = [...this.#seen.keys()].map((metric) => [metric, axisOf(x, metric, lines)] as const)
@@ -124,7 +130,7 @@ export class Rows {
       most: this.ids.length > MANY ? BUCKETS_OF_MANY : BUCKETS,
     }
     const isMany = this.ids.length > 1
-    const hasTimes = x === 'time' || lines.some(({ restarts }) => restarts !== undefined)
+    const hasTimes = [...axes.values()].includes('time') || lines.some(({ restarts }) => restarts)
     const fields = !isMany
       ? FIELDS
       : [...LINE, ...(hasTimes ? ['time', 'lastTime'] : []), ...(smooth > 0 ? ['smooth'] : [])]

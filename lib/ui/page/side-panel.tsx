@@ -4,7 +4,7 @@ import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { Icon } from './icon.tsx'
 import { errorText } from './request.ts'
-import { view } from './store.ts'
+import { follow, go, view } from './store.ts'
 
 const opened = signal<{ content: JSX.Element; page: string; opener: Element | null } | null>(null)
 
@@ -22,12 +22,13 @@ export function openPanel(content: JSX.Element): void {
 
 function closePanel(): void {
   const opener = opened.peek()?.opener
+  if (view.peek().point !== null) go({ point: null })
   opened.value = null
   if (opener instanceof HTMLElement) opener.focus()
 }
 
-export const OpenPanel = (): JSX.Element | null =>
-  opened.value?.page === pageKey() ? opened.value.content : null
+export const OpenPanel = ({ otherwise }: { otherwise: JSX.Element }): JSX.Element =>
+  opened.value?.page === pageKey() ? opened.value.content : otherwise
 
 interface Props {
   title: string
@@ -66,23 +67,31 @@ export function SidePanel({ title, subject, actions, children }: Props): JSX.Ele
   )
 }
 
-/** The result of `load`, which runs again when `key` changes. It should stop once `isStale` is true. */
+/**
+ * The result of `load`, which runs again when `key` changes. It should stop once `isStale` is true.
+ *
+ * @param followed While one of these runs is live, the result is renewed in place.
+ */
 export function useLoaded<Value>(
   key: unknown,
   load: (isStale: () => boolean) => Promise<Value>,
+  followed: readonly string[] = [],
 ): { value?: Value; note: JSX.Element | null } {
   const text = JSON.stringify(key)
   const [loaded, setLoaded] = useState<{ text: string; value?: Value; error?: string } | null>(null)
   useEffect(() => {
     let isStale = false
-    void load(() => isStale)
-      .then(
-        (value) => ({ value }),
-        (error: unknown) => ({ error: errorText(error) }),
-      )
-      .then((result) => isStale || setLoaded({ text, ...result }))
+    const stop = follow(followed, () =>
+      load(() => isStale)
+        .then(
+          (value) => ({ value }),
+          (error: unknown) => ({ error: errorText(error) }),
+        )
+        .then((result) => isStale || setLoaded({ text, ...result })),
+    )
     return () => {
       isStale = true
+      stop()
     }
   }, [text])
   if (loaded?.text !== text)

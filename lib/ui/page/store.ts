@@ -1,5 +1,6 @@
 /** What the page knows: the view, which is also its link, and the runs, which it asks for again and again. */
 import { batch, computed, signal, untracked } from '@preact/signals'
+import { nestedHint } from '../../reader/core-filter-fields.ts'
 import { parseFilter } from '../../reader/core-filter.ts'
 import { linkOf, viewOf, type View } from '../model/core-link.ts'
 import {
@@ -62,6 +63,7 @@ const filter = computed(() => parseFilter(runFilter.value, allRuns.value, showAr
 /** What is wrong with `View.runFilter`; '': it is valid. An invalid filter hides no run. */
 export const filterError = computed(() => filter.value.error === null ? ''
   : loadedMetrics.value === null ? filter.value.error.message : serverFilterError.value)
+export const noMatchHint = computed(() => nestedHint(filter.value.columns, allRuns.value))
 /**
  * The project's runs that match `View.runFilter`, newest first. A run that the link names is included even
  * if it is archived or in another project.
@@ -147,8 +149,9 @@ export function follow(ids: string | readonly string[], load: () => Promise<unkn
 
 /** Another page is a step that "back" returns from; filters and zooms are not. */
 export function go(change: Partial<View>): void {
-  const next = { ...view.value, ...('filter' in change && { page: 0 }), ...change }
   const isStep = 'runs' in change || 'tab' in change || 'artifact' in change || 'section' in change
+  const reset = { ...('filter' in change && { page: 0 }), ...(isStep && { point: null }) }
+  const next = { ...view.value, ...reset, ...change }
   record(isStep ? 'pushState' : 'replaceState', linkOf(next))
   view.value = next
 }

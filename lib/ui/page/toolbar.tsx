@@ -4,6 +4,7 @@ import { useEffect, useState } from 'preact/hooks'
 import { rolePrefix } from '../../record/role-names.ts'
 import type { View } from '../model/core-link.ts'
 import type { RunLine } from '../types.ts'
+import { LayoutMenu } from './arrange/menus.tsx'
 import { go, view } from './store.ts'
 
 /** Up to this many metrics are offered as the x axis from the start. */
@@ -80,6 +81,7 @@ export function ChartControls({ runs, metrics }: ControlsProps): JSX.Element {
       >
         Reset zoom
       </button>
+      <LayoutMenu />
       {rank !== null && runs.length === 1 && (
         <button type="button" class="single" title="Hide this rank's line" onClick={() => go({ rank: null })}>
           {rolePrefix(rankRole || undefined) === '' ? 'Rank' : `${rankRole} rank`} {rank} ✕

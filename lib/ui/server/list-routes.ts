@@ -2,9 +2,10 @@
 import { ALL_METRICS } from '../../reader/catalog/core-packed.ts'
 import { lineOf, metricNames, runPage } from '../model/core-run-page.ts'
 import { METRIC_NAMES_SENT_MAX, RUN_PAGE_RUNS, TABLE_NAMES_SHOWN } from '../limits.ts'
+import { newestFirst } from '../model/core-workspace.ts'
 import { numberOf } from '../model/parameters.ts'
 import type { RunIndex } from './run-index.ts'
-import type { MetricNames, RunMetrics, RunPage, RunsAnswer } from '../types.ts'
+import type { FirstProject, MetricNames, RunMetrics, RunPage, RunsAnswer } from '../types.ts'
 
 /** Null if the path is another route's. `server` identifies this start of the server. */
 export async function listRoute(
@@ -12,7 +13,7 @@ export async function listRoute(
   path: string,
   asked: URLSearchParams,
   server: string,
-): Promise<RunsAnswer | RunPage | RunMetrics | MetricNames | null> {
+): Promise<RunsAnswer | RunPage | RunMetrics | MetricNames | FirstProject | null> {
   const whole = (name: string, otherwise: number): number =>
     Math.max(0, Math.floor(numberOf(asked, name, otherwise)))
   const isOn = (name: string): boolean => asked.get(name) === '1'
@@ -31,6 +32,13 @@ export async function listRoute(
       const { entries, namesVersion } = index
       const wanted = { ...query, ...range, archived: isOn('archived'), project: asked.get('project') ?? '' }
       return { ...runPage(entries, wanted, namesVersion !== undefined), isPart, namesVersion }
+    }
+    case '/api/first-project': {
+      await index.refresh('all')
+      const runs = newestFirst(index.entries.map(({ facts }) => facts))
+      const first = index.entry(asked.get('run') ?? '')?.facts ?? runs.find(({ archived }) => !archived)
+      const project = first?.project ?? ''
+      return { project, isOnlyOne: runs.every((run) => run.project === project) }
     }
     case '/api/run-metrics':
       await index.refresh('none')

@@ -63,15 +63,19 @@ export class ProgressView extends View {
    */
   reachedBy({ members }: History, role: string, ranks: readonly number[], time: number): Reached | null {
     const seats = members.roles.get(role)?.ranks
-    const ofRank = (rank: number): Reached[] => {
+    const processOf = (rank: number): Member | [] => {
       const lives = (seats?.get(rank)?.lives ?? []).filter(({ isChild }) => !isChild)
-      const process = lives.findLast(({ started }) => started <= time) ?? lives[0]
-      const reached = process && this.#progress.reachedBy(process, time)
-      return reached ? [reached] : []
+      return lives.findLast(({ started }) => started <= time) ?? lives[0] ?? []
     }
-    const own = ranks.slice(0, RANKS_ASKED_MAX).flatMap(ofRank)
+    // A line has the time of the rank that printed it first, when the others may not have restarted yet.
+    const ofRanks = (some: readonly number[]): Reached[] => {
+      const processes = some.flatMap(processOf)
+      const newest = processes.toSorted((a, b) => b.started - a.started)[0]?.launch
+      return processes.flatMap((one) => (one.launch === newest && this.#progress.reachedBy(one, time)) || [])
+    }
+    const own = ofRanks(ranks.slice(0, RANKS_ASKED_MAX))
     const isBefore = ({ stepIs }: Reached): number => Number(stepIs === 'before')
     const [furthest] = own.sort((a, b) => b.step - a.step || isBefore(a) - isBefore(b))
-    return furthest ?? ofRank(0).map((one): Reached => ({ stepIs: 'about', ...one }))[0] ?? null
+    return furthest ?? ofRanks([0]).map((one): Reached => ({ stepIs: 'about', ...one }))[0] ?? null
   }
 }

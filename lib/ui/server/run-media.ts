@@ -12,6 +12,7 @@ import { assetOf } from '../../state/metadata/run-metadata.ts'
 import type { Batch } from '../../state/types.ts'
 import { MediaCatalog, mediaKindOf, NO_STEP, type MediaFile } from '../model/core-media.ts'
 import { CAPTION_CHARS_MAX } from '../limits.ts'
+import { plotSpecOf } from '../model/core-plot.ts'
 import type { Subscriber } from './run-follower.ts'
 import { selectNamed, type Source } from '../../state/rows/surviving.ts'
 
@@ -77,6 +78,8 @@ export class RunMedia implements Subscriber {
     if (kind === null) return
     const step = asset.step ?? NO_STEP
     const file: MediaFile = { name, kind, step, rank: source.member.rank!.rank, ranks: 1, ...content }
+    const plot = kind === 'table' ? plotSpecOf(metadata?.['plot']) : null
+    if (plot !== null) file.plot = plot
     const caption = metadata?.['caption']
     if (typeof caption === 'string' || typeof caption === 'number') {
       const text = String(caption)

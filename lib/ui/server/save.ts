@@ -21,19 +21,21 @@ const [BUCKETS_MIN, BUCKETS_MAX] = [16, 800]
 
 /**
  * `source` has the runs that are saved, and no others; of several, those in `opened` are seen at first.
- * `omitted` names the media that did not fit into `mediaMb`, or is empty.
+ * `omitted` names the media that did not fit into `mediaMb`, or is empty. `link` is that of a saved view.
  */
 export async function savedPage(
   source: RunSource,
   opened: readonly string[],
   mediaMb: number,
+  link?: string,
 ): Promise<{ page: string; omitted: string }> {
   const data = new RunData(source)
   try {
     const [only, other] = source.list()
     const isOne = only !== undefined && other === undefined
     const { media, elements } = await savedMedia(data, source.list(), mediaMb)
-    const page = pageWith(await partsOf(source, data, media), elements, isOne ? [only.id] : opened)
+    const view = link ?? linkOf({ ...USUAL, runs: isOne ? [only.id] : [...opened] })
+    const page = pageWith(await partsOf(source, data, media), elements, view)
     return { page, omitted: media.omitted }
   } finally {
     data.close()
@@ -133,7 +135,7 @@ async function lastLines(data: RunData, run: Run): Promise<Pick<LinesAnswer, 'li
 function pageWith(
   parts: ReadonlyMap<string, Uint8Array>,
   files: readonly string[],
-  ids: readonly string[],
+  view: string,
 ): string {
   const own = (file: string): string => readFileSync(ownFile(`dist/ui/${file}`), 'utf8')
   // Within markup, these would end the script, or hide its end.
@@ -149,8 +151,6 @@ function pageWith(
       `<script type="application/octet-stream" id="${partId(name)}">`
       + `${gzipSync(bytes, { level: 9 }).toString('base64')}</script>`,
   )
-  // Ids are names of directories, which may have any character: a link has them encoded.
-  const view = linkOf({ ...USUAL, runs: [...ids] })
   return `<!doctype html>
 <html lang="en">
 <head>

@@ -6,7 +6,14 @@ import { errnoOf } from '../../base/errors.ts'
 import { readOwn } from '../../base/files.ts'
 import { replaceFile } from '../../base/temporary.ts'
 import { LAYOUT_BYTES_MAX, SAVED_VIEWS_BYTES_MAX } from '../limits.ts'
-import { parseObject, viewsIn, whyNotViewName, withView, type ViewerAnswer } from '../model/core-views.ts'
+import {
+  parseObject,
+  type SavedView,
+  type ViewerAnswer,
+  viewsIn,
+  whyNotViewName,
+  withView,
+} from '../model/core-views.ts'
 import { readBody, type WriteAnswer } from './manage.ts'
 import type { UserState } from './user-state.ts'
 
@@ -43,14 +50,20 @@ export class ViewStore {
           return this.#write(`viewer-${id}`, layout, LAYOUT_BYTES_MAX, 'the layout')
         })
       case '/api/views': {
-        const stored = this.#read('views', SAVED_VIEWS_BYTES_MAX)
-        return stored === null ? this.#damaged() : { json: viewsIn(stored) }
+        const json = this.views()
+        return json === null ? this.#damaged() : { json }
       }
       case '/api/set-view':
         return withBody(request, (body) => this.#setView(body))
       default:
         return null
     }
+  }
+
+  /** Null if their file is damaged. */
+  views(): SavedView[] | null {
+    const stored = this.#read('views', SAVED_VIEWS_BYTES_MAX)
+    return stored && viewsIn(stored)
   }
 
   #setView({ name, link }: Record<string, unknown>): WriteAnswer {

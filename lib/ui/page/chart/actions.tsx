@@ -1,8 +1,9 @@
 /** The buttons of a chart: pin, expand, and a menu with its metrics, scale and downloads. */
 import type { ComponentChildren, JSX } from 'preact'
-import { useState } from 'preact/hooks'
+import { useContext, useState } from 'preact/hooks'
 import { PATTERNS_MAX } from '../../limits.ts'
 import { limitsError } from '../../model/core-scale.ts'
+import { ChartItems } from '../arrange/menus.tsx'
 import { opening } from '../dialog.tsx'
 import { download } from '../download.ts'
 import { Icon } from '../icon.tsx'
@@ -11,7 +12,7 @@ import type { Scene } from '../plot.ts'
 import { view } from '../store.ts'
 import { csvOf, isExact } from './csv.ts'
 import { FigureDialog } from './figure-dialog.tsx'
-import { MetricPicker } from './metric-picker.tsx'
+import { MetricPicker, OfferedMetrics } from './metric-picker.tsx'
 import { changeOptions, optionsFor, patterns, pinned, togglePattern, togglePin } from './options.ts'
 import { pngOf } from './png.ts'
 
@@ -46,6 +47,7 @@ export function Actions(props: Props): JSX.Element {
       )}
       <Menu label={`Options for ${name}`}>
         {!isCombined && <MetricPicker name={name} />}
+        <OwnAxis name={name} />
         <label>
           <input
             type="checkbox"
@@ -58,6 +60,7 @@ export function Actions(props: Props): JSX.Element {
         <Toggle name={name} option="isRaw" label="Never smooth" />
         {scene.lines.length > 2 && <Toggle name={name} option="fitsAll" label="Fit all runs" />}
         <YRange metric={name} isLog={isLog} />
+        {!isExpanded && <ChartItems name={name} />}
         <hr />
         <button type="button" disabled={isDisabled} onClick={opening(<FigureDialog scene={scene} />)}>
           <Icon name="download" /> Download SVG…
@@ -71,6 +74,27 @@ export function Actions(props: Props): JSX.Element {
         </button>
       )}
     </div>
+  )
+}
+
+function OwnAxis({ name }: { name: string }): JSX.Element {
+  const { x = '' } = optionsFor(name)
+  const titles = new Map(Object.entries({ '': 'As in the toolbar', step: 'Step', time: 'Time' }))
+  const axes = new Set([...titles.keys(), ...useContext(OfferedMetrics), x])
+  return (
+    <label>
+      X axis
+      <select
+        value={x}
+        onChange={(event) => changeOptions(name, { x: event.currentTarget.value || undefined })}
+      >
+        {[...axes].map((axis) => (
+          <option key={axis} value={axis}>
+            {titles.get(axis) ?? axis}
+          </option>
+        ))}
+      </select>
+    </label>
   )
 }
 

@@ -1,25 +1,27 @@
 /** The plot of a chart, with what follows the mouse and the arrow keys: crosshair, markers and tooltip. */
-import { useSignal, type Signal } from '@preact/signals'
+import { type Signal, useComputed, useSignal } from '@preact/signals'
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { greatest, least } from '../../../base/extremes.ts'
 import type { Span } from '../../model/core-chart-options.ts'
+import { gapOf } from '../../model/core-step.ts'
 import { stepsWithin } from '../curves.ts'
 import { cursorOf, Drawing, type Drawn } from '../drawing.ts'
-import { highlightedRun } from '../highlight.ts'
+import { highlightedRun, pointedRun } from '../highlight.ts'
 import { DRAG_MIN_PX, type Scene } from '../plot.ts'
 import { inspect } from '../step/panel.tsx'
-import { go } from '../store.ts'
+import { go, view } from '../store.ts'
 import type { Line } from './lines.ts'
 import { piecesOf, topOf } from './paint.ts'
 import {
   canInspect,
+  placesInReach,
+  type Pointer,
   pointerAfter,
   pointerNear,
+  type Reading,
   readingOf,
   readingsAt,
-  type Pointer,
-  type Reading,
 } from './pointer.ts'
 import { Tooltip } from './tooltip.tsx'
 
@@ -43,18 +45,19 @@ function pointerUnder(drawing: Drawing | null, { clientX, clientY }: MouseEvent)
   return pointerNear(drawn, clientX - left, clientY - top)
 }
 
-function inspectAt(box: HTMLElement | null, reading: Reading | null): void {
+function inspectAt(box: HTMLElement | null, reading: Reading | null, clicked?: Drawn | null): void {
   const curve = reading?.line.curves[0]
   if (reading === null || curve === undefined || !canInspect(reading.line)) return
   const {
     line: { metric, firstSteps, lastSteps },
     at,
   } = reading
-  const rows = curve.columns.rows.reduce((sum, one) => sum + one, 0)
-  const gap = Math.round((greatest(lastSteps) - least(firstSteps)) / Math.max(1, rows - 1))
+  const places = clicked ? placesInReach(clicked, reading) : [at]
+  const first = least(places.map((place) => firstSteps[place] ?? 0))
+  const last = greatest(places.map((place) => lastSteps[place] ?? 0))
   // An expanded chart would cover the panel.
   box?.closest('dialog')?.close()
-  inspect({ run: curve.run, metric, steps: [firstSteps[at] ?? 0, lastSteps[at] ?? 0], gap: Math.max(1, gap) })
+  inspect({ run: curve.run, metric, steps: [first, last], gap: gapOf(curve.columns) })
 }
 
 /** Handlers that tell a click, which opens the step panel, from a drag and from a double click. */
@@ -81,6 +84,7 @@ export function PlotArea({ scene, isLoading }: { scene: Scene; isLoading: boolea
   const box = useRef<HTMLDivElement>(null)
   const [drawing, setDrawing] = useState<Drawing | null>(null)
   const pointer = useSignal<Pointer | null>(null)
+  const isUnderPointer = useComputed(() => pointer.value !== null).value
   const isByKey = useSignal(false)
   useLayoutEffect(() => {
     const its: Drawing = new Drawing(box.current!, {
@@ -93,6 +97,7 @@ export function PlotArea({ scene, isLoading }: { scene: Scene; isLoading: boolea
   const point = (next: Pointer | null): void => {
     if (next?.line === pointer.peek()?.line && next?.at === pointer.peek()?.at) return
     pointer.value = next
+    pointedRun.value = readingOf(scene.lines, next)?.line.curves[0]?.run
     cursorOf(scene.axis).value = next?.x ?? null
   }
   useEffect(() => () => point(null), [scene.axis])
@@ -102,7 +107,7 @@ export function PlotArea({ scene, isLoading }: { scene: Scene; isLoading: boolea
   }
   const clicks = useClick((event) => {
     const reading = readingOf(scene.lines, pointerUnder(drawing, event))
-    return () => inspectAt(box.current, reading)
+    return () => inspectAt(box.current, reading, drawing?.drawn.peek())
   })
   const press = (event: KeyboardEvent): void => {
     if (event.key === 'Enter') return inspectAt(box.current, readingOf(scene.lines, pointer.peek()))
@@ -129,7 +134,8 @@ export function PlotArea({ scene, isLoading }: { scene: Scene; isLoading: boolea
       />
       {isLoading && <p class={isEmpty ? 'plot-note' : 'plot-note partial'}>Loading…</p>}
       {!isLoading && isEmpty && <p class="plot-note">No values in this range</p>}
-      {drawing !== null && <HighlightedRun drawing={drawing} />}
+      {drawing !== null && <HighlightedRun drawing={drawing} isUnderPointer={isUnderPointer} />}
+      {drawing !== null && <OpenStep drawing={drawing} />}
       <div aria-live={isByKey.value ? 'polite' : 'off'}>
         {drawing !== null && <Overlay drawing={drawing} pointer={pointer} />}
       </div>
@@ -161,15 +167,38 @@ function Overlay({
   )
 }
 
-/** Dims the plot and redraws the lines of the run, or of its group, that the pointer is on in a run list. */
-function HighlightedRun({ drawing }: { drawing: Drawing }): JSX.Element | null {
-  const [id, drawn] = [highlightedRun.value, drawing.drawn.value]
+/** Marks the step that the step panel shows. */
+function OpenStep({ drawing }: { drawing: Drawing }): JSX.Element | null {
+  const [[run, , step = NaN] = [], drawn] = [view.value.point ?? undefined, drawing.drawn.value]
+  const line = drawn?.scene.lines.find(({ id }) => id === run)
+  const x = drawn?.scene.axis === 'step' ? step : line?.xs[line.lastSteps.findIndex((one) => one >= step)]
+  if (drawn === null || line === undefined || x === undefined || !(x >= drawn.scene.x[0])) return null
+  const { left, top, width, height } = drawn.plot.over.style
+  return (
+    <svg class="plot-marks" style={{ left, top, width, height }} aria-hidden="true">
+      <path class="open-step" d={`M${drawn.plot.valToPos(x, 'x')} 0v${parseFloat(height)}`} />
+    </svg>
+  )
+}
+
+/** Redraws the lines of the run that the pointer is on, or of its group. A run list also dims the others. */
+function HighlightedRun({
+  drawing,
+  isUnderPointer,
+}: {
+  drawing: Drawing
+  isUnderPointer: boolean
+}): JSX.Element | null {
+  const [id, drawn] = [
+    highlightedRun.value ?? (isUnderPointer ? undefined : pointedRun.value),
+    drawing.drawn.value,
+  ]
   const own = drawn?.scene.lines.filter(({ curves }) => curves.some(({ run }) => run === id)) ?? []
   if (drawn === null || own.length === 0 || own.length === drawn.scene.lines.length) return null
   const { left, top, width, height } = drawn.plot.over.style
   return (
     <svg class="plot-marks" data-highlighted={id} style={{ left, top, width, height }} aria-hidden="true">
-      <rect class="veil" />
+      {id === highlightedRun.value && <rect class="veil" />}
       {own.map((line) => (
         <Highlight key={line.key} drawn={drawn} line={line} />
       ))}

@@ -1,11 +1,12 @@
 /** Says which line of a chart is which. */
-import type { JSX } from 'preact'
-import { goalOf, usualStep } from '../../model/core-best.ts'
+import type { ComponentChildren, JSX } from 'preact'
+import { useEffect, useRef, useState } from 'preact/hooks'
+import { endsBefore } from '../../../reader/core-compare.ts'
+import { goalOf } from '../../model/core-best.ts'
 import { newestPlace, type Curve } from '../curves.ts'
 import { EndMark } from '../end-mark.tsx'
 import { Icon } from '../icon.tsx'
 import type { Scene } from '../plot.ts'
-import { widestOf } from '../ruler.ts'
 import { highlighting, MiddleCut, nameOfRun } from '../run-name.tsx'
 import { chartedRun } from '../store.ts'
 import { count, formatValue } from '../words.ts'
@@ -16,7 +17,6 @@ import { Swatch } from './swatch.tsx'
 export const VALUES_MAX = 3
 /** Beyond as many entries as there are line styles, only hovering tells lines apart. */
 const ENTRIES_MAX = 40
-const SWATCH_PX = 22
 
 function lastOf(curve: Curve | undefined): { value: number; step: number } {
   const at = curve === undefined ? 0 : newestPlace(curve)
@@ -34,14 +34,14 @@ export function Last(props: { curve: Curve | undefined; metric: string; isMain?:
   )
 }
 
-/** With its step, if most of `lines` end at another. */
+/** With its step, if it ends early. */
 export function LastOfRun({ line, lines }: { line: Line; lines: readonly Line[] }): JSX.Element {
   const { step } = lastOf(line.curves[0])
-  const isUsual = Number.isNaN(step) || step === usualStep(lines.map(({ curves }) => lastOf(curves[0]).step))
+  const isEarly = lines.some(({ curves }) => endsBefore(step, lastOf(curves[0]).step))
   return (
     <>
       <Last curve={line.curves[0]} metric={line.metric} />
-      <EndMark step={isUsual ? null : step} />
+      <EndMark step={isEarly ? step : null} />
     </>
   )
 }
@@ -60,8 +60,15 @@ export function leaderOf(lines: readonly Line[], metric: string): Line | undefin
   return goal === null || ranked[0]?.last === ranked.at(-1)?.last ? undefined : ranked[0]?.line
 }
 
-/** @param isComparison Whether the page shows several runs, even if only one of them has this metric. */
-export function Legend({ scene, isComparison }: { scene: Scene; isComparison: boolean }): JSX.Element | null {
+interface Props {
+  scene: Scene
+  /** Whether the page shows several runs, even if only one of them has this metric. */
+  isComparison: boolean
+  /** Expands the chart. Null if it is expanded. */
+  showAll: (() => void) | null
+}
+
+export function Legend({ scene, isComparison, showAll }: Props): JSX.Element | null {
   const lines = scene.lines.filter(({ id }) => id !== RANK_LINE)
   const isOverlay = scene.metrics.length > 1
   const runs = [...new Map(lines.map((line) => [line.id, line])).values()]
@@ -69,14 +76,8 @@ export function Legend({ scene, isComparison }: { scene: Scene; isComparison: bo
   if (lines.length === 0 || !(namesRuns || isOverlay)) return null
   const leader = isOverlay || runs.length <= VALUES_MAX ? undefined : leaderOf(runs, scene.metric)
   const hasValues = !isOverlay && runs.length <= VALUES_MAX
-  const widest =
-    widestOf(
-      runs.slice(0, ENTRIES_MAX).map(({ name }) => name),
-      '11px system-ui',
-    ) + SWATCH_PX
-  const style = runs.length > VALUES_MAX ? { '--entry': `${Math.ceil(widest)}px` } : {}
   return (
-    <div class="chart-legend" style={style} role="list" aria-label="Legend">
+    <TwoLines omitted={Math.max(0, runs.length - ENTRIES_MAX)} showAll={showAll}>
       {isOverlay && <MetricEntries metrics={scene.metrics} lines={lines} isOneRun={runs.length === 1} />}
       {namesRuns &&
         runs.slice(0, ENTRIES_MAX).map((line) => (
@@ -89,7 +90,7 @@ export function Legend({ scene, isComparison }: { scene: Scene; isComparison: bo
             {...highlighting(line.curves[0]?.run ?? '')}
           >
             {!(isOverlay && runs.length === 1) && <Swatch line={isOverlay ? { ...line, dash: [] } : line} />}
-            <MiddleCut text={line.name} />
+            <MiddleCut text={line.shortName ?? line.name} />
             {line.isBaseline && (
               <span title="Baseline">
                 <Icon name="flag" />
@@ -108,7 +109,41 @@ export function Legend({ scene, isComparison }: { scene: Scene; isComparison: bo
             {hasValues && line.group === null && <LastOfRun line={line} lines={runs} />}
           </small>
         ))}
-      {runs.length > ENTRIES_MAX && <small>{count(runs.length - ENTRIES_MAX)} more in the sidebar</small>}
+    </TwoLines>
+  )
+}
+
+/** Counts the entries that the style sheet has no room for. */
+function TwoLines(props: {
+  omitted: number
+  showAll: Props['showAll']
+  children: ComponentChildren
+}): JSX.Element {
+  const list = useRef<HTMLDivElement>(null)
+  const [hidden, setHidden] = useState(0)
+  useEffect(() => {
+    const box = list.current
+    if (box === null) return undefined
+    const observer = new ResizeObserver(() => {
+      const { bottom } = box.getBoundingClientRect()
+      setHidden([...box.children].filter((entry) => entry.getBoundingClientRect().top > bottom - 1).length)
+    })
+    observer.observe(box)
+    return () => observer.disconnect()
+  }, [props.children])
+  const { omitted, showAll } = props
+  return (
+    <div class="legend-box">
+      <div class="chart-legend" ref={list} role="list" aria-label="Legend">
+        {props.children}
+      </div>
+      {showAll === null
+        ? omitted > 0 && <small>{count(omitted)} more in the sidebar</small>
+        : hidden + omitted > 0 && (
+            <button type="button" class="quiet" title="Show the whole legend" onClick={showAll}>
+              +{count(hidden + omitted)}
+            </button>
+          )}
     </div>
   )
 }

@@ -13,12 +13,14 @@ export const RANK_LINE = '/rank'
 
 export interface ChartGroup {
   label: string
+  shortLabel: string
   runs: readonly { id: string }[]
 }
 
 export interface Look {
   id: string
   name: string
+  shortName?: string
   colour: string
   /** Empty for a solid line. */
   dash: number[]
@@ -55,9 +57,10 @@ export const styleOf = (name: string): string =>
 /** The names and styles of the lines, which can change while their data stays the same. */
 export function looksOf(ids: readonly string[], groups: readonly ChartGroup[] = []): Look[] {
   if (groups.length > 0) {
-    return groups.map(({ label, runs: members }, at) => ({
+    return groups.map(({ label, shortLabel, runs: members }, at) => ({
       id: String(at),
       name: label,
+      shortName: shortLabel,
       ...styleOfGroup(at),
       members: members.map(({ id }) => id),
     }))

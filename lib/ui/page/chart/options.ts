@@ -16,7 +16,7 @@ export function changeOptions(name: string, change: ChartOptions): void {
   if (Object.keys(storedOptions(name).peek()).length > 0) storedOptions(name).value = {}
 }
 
-const toggled = (names: readonly string[], name: string): string[] =>
+export const toggled = (names: readonly string[], name: string): string[] =>
   names.includes(name) ? names.filter((one) => one !== name) : [...names, name]
 
 export const pinned = preference<string[]>('pinned', [])

@@ -8,6 +8,7 @@ import { topOf } from './paint.ts'
 const REACH_PX = 3
 /** Where envelopes overlap other runs' lines, a line wins unless it is this much farther away. */
 const ENVELOPE_PENALTY_PX = 12
+const STROKE_SHARE = 0.1
 const PAGE_POINTS = 50
 
 /** It has `x` as well as `at`, because the points of a live run move when its buckets are merged. */
@@ -39,6 +40,7 @@ export function pointerNear({ plot, scene }: Drawn, left: number, top: number): 
     const gap = Math.abs(topOf(plot, value ?? NaN) - top)
     return Number.isNaN(gap) ? plot.height : gap
   }
+  const isBetween = (a = NaN, b = NaN): boolean => (topOf(plot, a) - top) * (topOf(plot, b) - top) < 0
   let best: (Reading & { distance: number }) | null = null
   for (const line of scene.lines) {
     const { xs, ys, band } = line
@@ -49,11 +51,20 @@ export function pointerNear({ plot, scene }: Drawn, left: number, top: number): 
     for (; xs[at]! <= Math.max(to!, nearest); at++) {
       if (xs[at]! < Math.min(from!, nearest)) continue
       const toEdge = Math.min(gapTo(band?.low[at]), gapTo(band?.high[at])) + ENVELOPE_PENALTY_PX
-      const distance = Math.hypot(plot.valToPos(xs[at]!, 'x') - left, Math.min(gapTo(ys[at]), toEdge))
+      // A spike is a vertical stroke, all of which can be pointed at.
+      const isOnStroke = [ys[at - 1], ys[at + 1]].some((other) => isBetween(ys[at], other))
+      const toLine = gapTo(ys[at]) * (isOnStroke ? STROKE_SHARE : 1)
+      const distance = Math.hypot(plot.valToPos(xs[at]!, 'x') - left, Math.min(toLine, toEdge))
       if (best === null || distance < best.distance) best = { line, at, distance }
     }
   }
   return best && pointerAt(best)
+}
+
+/** The places of the points that a click on this one cannot tell from it. */
+export function placesInReach({ plot }: Drawn, { line: { xs }, at }: Reading): number[] {
+  const leftOf = (place: number): number => plot.valToPos(xs[place] ?? NaN, 'x')
+  return [...xs.keys()].filter((place) => Math.abs(leftOf(place) - leftOf(at)) <= REACH_PX)
 }
 
 export function readingOf(lines: readonly Line[], pointer: Pointer | null): Reading | null {

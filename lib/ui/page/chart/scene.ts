@@ -121,6 +121,7 @@ export function notesOf({ name, isLog, isLogX, lines, hidesOutliers, offScale }:
   const isFixed = (options.min ?? options.max) !== undefined && limitsError(options, isLog) === ''
   const hides = isLog && lines.some(({ ys, raw }) => (raw ?? ys).some((value) => value <= 0))
   return [
+    options.x !== undefined && `x: ${options.x}`,
     isLog && 'log',
     isLogX && 'log x',
     hides && 'values ≤ 0 hidden',

@@ -76,8 +76,9 @@ function Tile({ run, file, namesRun }: MediaCard['tiles'][number] & { namesRun: 
 }
 
 export function Card({ card, namesRuns }: { card: MediaCard; namesRuns: boolean }): JSX.Element {
+  const kind = card.tiles.some(({ file }) => file?.plot) ? 'plot' : card.kind
   return (
-    <article class={`card media-card of-${card.kind}`} aria-label={stemOf(card.name)}>
+    <article class={`card media-card of-${kind}`} aria-label={stemOf(card.name)}>
       <h3 title={card.name}>
         <span class="ellipsis">{stemOf(card.name)}</span>
       </h3>

@@ -92,9 +92,15 @@ function OtherStep(props: {
     return { head, isNumeric, rows: rows.filter((row) => column >= 0 && (row[column] ?? '') === same.text) }
   })
   const rows = found?.rows ?? []
+  const [isWhole, setWhole] = useState(false)
   return (
-    <div class="row-step">
+    <div class={isWhole ? 'row-step' : 'row-step brief'}>
       <b>{stepText(file)}</b>
+      {rows.length > 0 && (
+        <button type="button" class="quiet" aria-expanded={isWhole} onClick={() => setWhole(!isWhole)}>
+          Full text
+        </button>
+      )}
       {note}
       {found &&
         rows

@@ -18,6 +18,7 @@ import { client } from '../store.ts'
 import { count, size } from '../words.ts'
 import { Pager } from './pager.tsx'
 import { DownloadLink, Picture } from './picture.tsx'
+import { TablePlot } from './plot.tsx'
 import { loadTable, RowPanel } from './row-panel.tsx'
 
 interface Props {
@@ -79,7 +80,9 @@ export function LoggedTable({ run, file }: Props): JSX.Element {
   return (
     <div ref={box} class="logged-table" aria-busy={isBusy}>
       {isLoaded ? (
-        <Rows table={table} />
+        <TablePlot table={table}>
+          <Rows table={table} />
+        </TablePlot>
       ) : (
         <p class="media-absent">{table === null ? 'Loading…' : `Cannot read the table: ${table}`}</p>
       )}
@@ -140,18 +143,6 @@ function Rows({ table }: { table: Props & MediaTable }): JSX.Element {
   }
   return (
     <>
-      <div class="scroller" tabIndex={0} role="region" aria-label={`Rows of ${file.name}`}>
-        <table class="table">
-          <thead>
-            <Head table={table} order={order} sort={sort} />
-          </thead>
-          <tbody>
-            {rows.map((row, place) => (
-              <Row key={place} table={table} row={row} images={images} />
-            ))}
-          </tbody>
-        </table>
-      </div>
       <div class="table-foot">
         <input
           type="search"
@@ -166,6 +157,18 @@ function Rows({ table }: { table: Props & MediaTable }): JSX.Element {
         </span>
         <DownloadLink run={run} file={file} />
         <Pager of={file.name} page={page} pages={pages} turn={setPage} />
+      </div>
+      <div class="scroller" tabIndex={0} role="region" aria-label={`Rows of ${file.name}`}>
+        <table class="table">
+          <thead>
+            <Head table={table} order={order} sort={sort} />
+          </thead>
+          <tbody>
+            {rows.map((row, place) => (
+              <Row key={place} table={table} row={row} images={images} />
+            ))}
+          </tbody>
+        </table>
       </div>
     </>
   )

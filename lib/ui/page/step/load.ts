@@ -1,9 +1,10 @@
 /** Reads what the step panel shows. */
+import { groupBy } from '../../../state/group-by.ts'
 import { STEP_LINES_SHOWN, STEP_METRICS_MAX, SERIES_ASKED_MAX } from '../../limits.ts'
 import type { Sent } from '../../model/core-frame.ts'
 import { inSight } from '../../model/core-list.ts'
 import { FIELDS } from '../../model/core-series.ts'
-import { mostExtreme, movesOf, type Move } from '../../model/core-step.ts'
+import { gapOf, medianOf, mostExtreme, type Move, movesOf } from '../../model/core-step.ts'
 import type { PlacedLine, RankValue } from '../../types.ts'
 import { chartedRun, client } from '../store.ts'
 
@@ -30,6 +31,8 @@ export interface Spot extends Point {
   value: number
   time: number
   ranks: RankValue[]
+  /** The usual value of one rank before this step; NaN at the first. */
+  earlier: number
   /** False in a saved report, which has only the lowest and the highest rank. */
   hasAllRanks: boolean
   previous: number | null
@@ -57,10 +60,11 @@ async function seriesOf(
 export async function loadSpot(point: Point, isStale: () => boolean): Promise<Spot> {
   const { run, metric, gap } = point
   let [step, lastStep] = point.steps
+  let usual: number | undefined
   while (lastStep > step) {
     const [finer] = await seriesOf(run, [metric], [step, lastStep], isStale)
     if (finer === undefined || finer.length < 2) break
-    const at = mostExtreme(finer)
+    const at = mostExtreme(finer, (usual ??= medianOf(finer.columns.value)))
     ;[step = step, lastStep = step] = [finer.columns.step[at], finer.columns.lastStep[at]]
   }
   const around: Steps = [Math.max(0, step - ROWS_BEFORE * gap), lastStep + ROWS_BEFORE * gap]
@@ -87,6 +91,7 @@ export async function loadSpot(point: Point, isStale: () => boolean): Promise<Sp
     time: of('time'),
     times: [of('time', 0), of('lastTime', -1)],
     ranks: all ?? saved.filter(({ rank }) => rank >= 0),
+    earlier: medianOf([...columns.min.subarray(0, at), ...columns.max.subarray(0, at)]),
     hasAllRanks: all !== null,
     previous: columns.lastStep[at - 1] ?? null,
     next: columns.step[at + 1] ?? null,
@@ -96,7 +101,7 @@ export async function loadSpot(point: Point, isStale: () => boolean): Promise<Sp
 
 /** Roles count their own steps, so only the metrics of the same role are compared. */
 export async function loadMoves(
-  { run, metric, role, step, lastStep, previous, next, around }: Spot,
+  { run, metric, role, step, lastStep, previous, next }: Spot,
   isStale: () => boolean,
 ): Promise<{ moves: Move[]; compared: number; total: number }> {
   const all = (chartedRun(run)?.metrics ?? []).filter((one) => one.role === role && one.metric !== metric)
@@ -105,7 +110,20 @@ export async function loadMoves(
   const series: Sent[] = []
   for (let from = 0; from < names.length && !isStale(); from += SERIES_ASKED_MAX) {
     const some = names.slice(from, from + SERIES_ASKED_MAX)
-    series.push(...(await seriesOf(run, some, [around[0], steps[1]], isStale)))
+    // Each metric needs its own earlier rows. Those with a similar gap share a request.
+    const whole = await seriesOf(run, some, [0, Infinity], isStale, 8)
+    for (const [gap, alike] of groupBy(whole, ({ columns }) => 2 ** Math.round(Math.log2(gapOf(columns))))) {
+      const window: Steps = [Math.max(0, steps[0] - ROWS_BEFORE * gap), steps[1] + 2 * gap]
+      series.push(
+        ...(await seriesOf(
+          run,
+          alike.map((one) => one.metric),
+          window,
+          isStale,
+          2 * BUCKETS,
+        )),
+      )
+    }
   }
   return { moves: movesOf(series, steps), compared: names.length, total: all.length }
 }

@@ -11,12 +11,29 @@ import { stepLabel } from '../console.tsx'
 import { Link } from '../link.tsx'
 import { labelOfRun, MiddleCut, nameOfRun } from '../run-name.tsx'
 import { openPanel, SidePanel, useLoaded } from '../side-panel.tsx'
-import { chartedRun, client } from '../store.ts'
+import {
+  allMetrics,
+  chartedRun,
+  client,
+  go,
+  isLive,
+  loadedMetrics,
+  runs as listedRuns,
+  view,
+} from '../store.ts'
 import { clock, count, formatValue } from '../words.ts'
 import { loadLines, loadMoves, loadSpot, type Point, type Spot } from './load.ts'
 import { RankValues } from './ranks.tsx'
 
 export const inspect = (point: Point): void => openPanel(<StepPanel point={point} />)
+
+/** The panel of the step that a link names. */
+export function LinkedStep(): JSX.Element | null {
+  if (view.value.point === null) return null
+  const [run, metric, step, gap] = view.value.point
+  const isKnown = loadedMetrics.value === null ? listedRuns.value.has(run) : allMetrics.value.has(run)
+  return isKnown ? <StepPanel point={{ run, metric, steps: [step, step], gap }} /> : null
+}
 
 const stepsText = (from: number, to: number): string =>
   to > from ? `Steps ${count(from)}–${count(to)}` : `Step ${count(from)}`
@@ -24,6 +41,9 @@ const stepsText = (from: number, to: number): string =>
 function StepPanel({ point }: { point: Point }): JSX.Element {
   const { run, metric, steps } = point
   const { value: spot, note } = useLoaded(point, (isStale) => loadSpot(point, isStale))
+  useLayoutEffect(() => {
+    if (spot !== undefined) go({ point: [run, metric, spot.step, point.gap] })
+  }, [spot])
   const button = (label: string, sign: string, to: number | null = null): JSX.Element => (
     <button
       type="button"
@@ -82,7 +102,7 @@ function Parts({ spot }: { spot: Spot }): JSX.Element {
     step,
     around: [from, to],
   } = spot
-  const { ranks, median } = outlierFirst(spot.ranks)
+  const { ranks, median } = outlierFirst(spot.ranks, spot.earlier)
   const [chosen, choose] = useState<RankValue | undefined>(ranks[0])
   const { rank, time } = chosen ?? { rank: 0, time: spot.time }
   const [runs, zoomed] = [[run], { runs: [run], from, to }]
@@ -110,17 +130,20 @@ function Parts({ spot }: { spot: Spot }): JSX.Element {
 
 function Lines({ spot, rank, time }: { spot: Spot; rank: number; time: number }): JSX.Element | null {
   const box = useRef<HTMLDivElement>(null)
-  const { value: lines, note } = useLoaded([rank, time], (isStale) =>
-    loadLines(spot, { rank, time }, isStale),
+  const { value: lines, note } = useLoaded(
+    [rank, time],
+    (isStale) => loadLines(spot, { rank, time }, isStale),
+    [spot.run],
   )
   useLayoutEffect(() => {
     const distances = lines?.map((line) => Math.abs(line.time - time)) ?? []
     const nearest = box.current?.children[distances.indexOf(distances.toSorted((a, b) => a - b)[0] ?? 0)]
     if (box.current === null || !(nearest instanceof HTMLElement)) return
     box.current.scrollTop = nearest.offsetTop - (box.current.clientHeight - nearest.offsetHeight) / 2
-  }, [lines])
+  }, [lines?.length])
   if (lines === undefined) return note
-  if (lines.length === 0) return <p class="dim">No output of this rank was recorded.</p>
+  if (lines.length === 0)
+    return <p class="dim">No output of this rank was recorded{isLive(chartedRun(spot.run)) && ' yet'}.</p>
   // A line about a batch is printed before or after its step is logged.
   const isNear = (step: number): boolean => step >= (spot.previous ?? spot.step) && step <= spot.lastStep
   return (

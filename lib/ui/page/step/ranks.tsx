@@ -10,7 +10,7 @@ import type { Spot } from './load.ts'
 
 interface Props {
   spot: Spot
-  /** The outlier first. */
+  /** In the order of `outlierFirst`. */
   ranks: readonly RankValue[]
   median: number
   chosen: RankValue | undefined
@@ -28,7 +28,8 @@ export function RankValues({
   const finite = ranks.flatMap(({ value }) => (typeof value === 'number' ? value : []))
   const [low, high] = [least(finite, 0), greatest(finite, 0)]
   const share = (length: number): string => cssPercent(length / (high - low || 1))
-  const summary = `Median of ${count(ranks.length)} ranks: ${formatValue(median, metric)}; outliers first`
+  const order = `farthest from ${ranks.length > 2 ? 'it' : 'earlier values'} first`
+  const summary = `Median of ${count(ranks.length)} ranks: ${formatValue(median, metric)}; ${order}`
   return (
     <>
       <div class="step-ranks">

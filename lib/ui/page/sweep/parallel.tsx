@@ -97,7 +97,7 @@ export function Legend({ sweep: { target, goal } }: { sweep: Sweep }): JSX.Eleme
   if (finite[0] === finite.at(-1)) return null
   return (
     <small class="sweep-legend">
-      <span class="ellipsis">{target.name}</span>
+      <span class="ellipsis">Ranked by {target.name}</span>
       {formatValue(finite.at(-1), target.name)}
       <i />
       {formatValue(finite[0], target.name)}

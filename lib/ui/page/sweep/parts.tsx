@@ -46,10 +46,9 @@ export function useWidth(): [RefObject<HTMLDivElement | null>, number] {
 }
 
 /** The colour of a run by its target. Better runs have more contrast with the background. */
-export function shadeOf({ target: { values, scale }, goal }: Sweep, run: number): string {
-  if (!Number.isFinite(values[run])) return 'var(--dim)'
-  const at = Math.max(0, (scale.positions[run]! - scale.start) / (1 - scale.start))
-  const merit = goal === 'min' ? 1 - at : at
+export function shadeOf({ merits }: Sweep, run: number): string {
+  const merit = merits[run] ?? NaN
+  if (Number.isNaN(merit)) return 'var(--dim)'
   const end = merit < 0.5 ? 'worst' : 'best'
   return `color-mix(in oklab, var(--sweep-${end}) ${Math.abs(merit - 0.5) * 200}%, var(--sweep-middle))`
 }

@@ -88,7 +88,7 @@ export function Scatter({ sweep, params, selected, hovered, x }: PlotProps & { x
         {run >= 0 && <circle class="ring" cx={xs[run]} cy={ys[run]} r={RADIUS + 3} />}
       </svg>
       {sweep.otherEnds.some((end) => end !== null) && (
-        <small class="apart-note">Dotted points are runs that end at another step than most.</small>
+        <small class="apart-note">Dotted points are runs that ended early.</small>
       )}
       {isActive && run >= 0 && <RunTooltip {...{ sweep, params, run, width }} x={xs[run]!} y={ys[run]!} />}
     </div>

@@ -1,7 +1,7 @@
 /** The header, run rows and group rows of the run table. */
 import type { ComponentChildren, HTMLAttributes, JSX } from 'preact'
 import { partsOf, textOf } from '../../../reader/core-filter-fields.ts'
-import { goalOf, kindLabel } from '../../model/core-best.ts'
+import { goalOf, kindLabel, otherEnd } from '../../model/core-best.ts'
 import type { RunGroup } from '../../model/core-groups.ts'
 import { differs } from '../../../reader/core-compare.ts'
 import { cellOf, isAveraged, nextSort, statisticsOf } from '../../model/core-run-table.ts'
@@ -10,10 +10,11 @@ import type { RunLine } from '../../types.ts'
 import { Badge } from '../badge.tsx'
 import { BestStepDialog } from '../best-step.tsx'
 import { openDialog } from '../dialog.tsx'
+import { EndMark } from '../end-mark.tsx'
 import { Icon } from '../icon.tsx'
 import { RunActions } from '../run-actions.tsx'
 import { colourOfRun } from '../run-colours.ts'
-import { highlighting, nameOf, RunName } from '../run-name.tsx'
+import { highlighting, nameOf, RunName, spokenNameOf } from '../run-name.tsx'
 import { baselineRun, filteredRuns, go, toggleBaseline, view } from '../store.ts'
 import { count, dateTime, formatDuration, formatValue, since } from '../words.ts'
 import {
@@ -33,7 +34,7 @@ import {
   Delta,
   differsFromBaseline,
   MetricCell,
-  paramLabel,
+  shortParamLabel,
   spreadLabel,
   Star,
 } from './values.tsx'
@@ -97,13 +98,13 @@ function Heading(props: { column: string; title: string; children?: ComponentChi
         <button
           type="button"
           title={title}
-          aria-label={`Sort by ${title}${note && ` (${note})`}`}
+          aria-label={`Sort by ${title}${note && `, ${note}`}`}
           onClick={() => go({ sort: nextSort(sort, column, filteredRuns.value) })}
         >
           <span>
             <span class="ellipsis">{title}</span>
             {order && (order === 'ascending' ? '↑' : '↓')}
-          </span>
+          </span>{' '}
           {note && <small>{note}</small>}
         </button>
       </div>
@@ -129,7 +130,7 @@ export function HeaderRow(): JSX.Element {
 
 function labelOf(value: unknown, column: string): string {
   const { kind, name } = partsOf(column)
-  if (kind === 'param' || value === undefined) return paramLabel(value)
+  if (kind === 'param' || value === undefined) return shortParamLabel(value, column)
   if (value === null) return '–'
   if (typeof value !== 'number') return textOf(value)
   if (column === 'startedAt') return since(value)
@@ -217,7 +218,7 @@ export function RunRow({ run, index, isCurrent }: RowProps & { run: RunLine }): 
           <Selector runs={[run]} label={`Select ${id}`} />
           <i class="colour" style={{ background: colourOfRun(id) }} />
           <a
-            aria-label={nameOf(run)}
+            aria-label={spokenNameOf(run)}
             href={`#/run/${encodeURIComponent(id)}`}
             title={`${nameOf(run)} (${id})`}
             onClick={open}
@@ -255,6 +256,7 @@ function GroupCell({ runs, column }: { runs: readonly RunLine[]; column: string 
   const { mean, std, count: n } = statisticsOf(runs, column)
   if (n === 0) return <td class="number dim">–</td>
   const best = winners.value.get(column)
+  const [early = null] = runs.flatMap((run) => (best && otherEnd(run, best)) ?? []).sort((a, b) => a - b)
   const spread = n > 1 ? `, sample standard deviation ${std}` : ''
   return (
     <td
@@ -264,6 +266,7 @@ function GroupCell({ runs, column }: { runs: readonly RunLine[]; column: string 
       data-mean={mean}
       data-std={std}
     >
+      <EndMark step={early} of="A run of this group" />
       {mean === best?.bestMean && <Star of={best} what="mean" />}
       {labelOf(mean, column)}
       <small>{spreadLabel({ std, count: n }, runs.length, column)}</small>
@@ -286,7 +289,7 @@ export function GroupRow({ group, index, isCurrent }: RowProps & { group: RunGro
             onClick={() => toggleGroup(group)}
           >
             <Icon name="chevron" />
-            <span class="ellipsis">{label}</span>
+            <span class="ellipsis">{group.shortLabel}</span>
           </button>
           <small>n = {count(runs.length)}</small>
         </div>

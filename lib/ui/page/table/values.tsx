@@ -1,20 +1,35 @@
 /** Values as the run table and the differences view show them. */
+import { computed } from '@preact/signals'
 import type { ComponentChildren, JSX } from 'preact'
 import { fieldOf, partsOf, textOf } from '../../../reader/core-filter-fields.ts'
+import { digitsFor, roundedTo } from '../../../reader/core-labels.ts'
 import { differenceOf } from '../../model/core-baseline.ts'
 import { endOf, otherEnd, shownValue, type BestOf, type Goal } from '../../model/core-best.ts'
-import { differs } from '../../../reader/core-compare.ts'
+import { differs, endsBefore } from '../../../reader/core-compare.ts'
 import type { RunLine } from '../../types.ts'
 import { EndMark } from '../end-mark.tsx'
-import { baselineRun, withAllMetrics } from '../store.ts'
+import { baselineRun, filteredRuns, withAllMetrics } from '../store.ts'
 import { count, formatValue } from '../words.ts'
 
-/** Hyperparameters are never rounded, because two values that differ must look different. */
+/** Not rounded, because two values that differ must look different. */
 export function paramLabel(value: unknown): string {
   if (value === undefined) return '–'
   const isSmall = typeof value === 'number' && value !== 0 && Math.abs(value) < 1e-3
   return isSmall ? value.toExponential() : textOf(value)
 }
+
+const digitsOfColumn = computed(() => {
+  const [runs, known] = [filteredRuns.value, new Map<string, number>()]
+  return (column: string): number => {
+    const digits = known.get(column) ?? digitsFor(runs.map((run) => fieldOf(run, column)))
+    known.set(column, digits)
+    return digits
+  }
+})
+
+/** For the run table: with as few digits as keep the values of the listed runs apart. */
+export const shortParamLabel = (value: unknown, column: string): string =>
+  paramLabel(typeof value === 'number' ? roundedTo(value, digitsOfColumn.value(column)) : value)
 
 /** The baseline's value in a column. Undefined if there is none, or if `run` is the baseline itself. */
 export function baselineValue(column: string, run?: RunLine): unknown {
@@ -56,8 +71,10 @@ export function spreadLabel(
 
 /** A difference from the baseline. Its tooltip has the exact and the relative difference. */
 export function Delta({ value, from, name, goal, run }: DeltaProps): JSX.Element | null {
-  const [end, other] = [run, baselineRun.value].map((one) => (one ? endOf(withAllMetrics(one), name) : null))
-  const isApart = end !== null && other !== null && end !== other
+  const [end = null, other = null] = [run, baselineRun.value].map((one) =>
+    one ? endOf(withAllMetrics(one), name) : null,
+  )
+  const isApart = end !== null && other !== null && (endsBefore(end, other) || endsBefore(other, end))
   const difference = differenceOf(value, from, isApart ? null : goal)
   if (difference === null) return null
   const { delta, relative, tone } = difference

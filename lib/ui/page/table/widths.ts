@@ -11,7 +11,7 @@ import { labelOfRun } from '../run-name.tsx'
 import { baselineRun, filteredRuns } from '../store.ts'
 import { formatValue } from '../words.ts'
 import { columns, groups, winners } from './state.ts'
-import { baselineValue, deltaLabel, paramLabel, spreadLabel } from './values.tsx'
+import { baselineValue, deltaLabel, paramLabel, shortParamLabel, spreadLabel } from './values.tsx'
 
 const [CHARACTER_PX, PADDING_PX] = [7.6, 24]
 /** As in table.css: the fonts, and the minimum width and the margin of a delta and of "best" or "last". */
@@ -71,7 +71,7 @@ function widthOf({ id, title }: TableColumn): number {
   }
   // Group rows are bold, and show the hyperparameters that their runs share.
   const ofNumbers = numberWidth(
-    values.filter(isNumber).map(paramLabel),
+    values.filter(isNumber).map((value) => shortParamLabel(value, id)),
     groups.value.length > 0 ? BOLD : PLAIN,
   )
   return PADDING_PX + Math.max(textWidth(texts, id === 'verdict' ? 56 : 24), ofNumbers)
@@ -80,7 +80,7 @@ function widthOf({ id, title }: TableColumn): number {
 /** The width in pixels of the name column, and then of each of `columns`. */
 export const widths = computed(() => {
   const names = filteredRuns.value.slice(0, SAMPLED_RUNS).map((run) => labelOfRun(run.id))
-  const labels = groups.value.slice(0, SAMPLED_RUNS).map(({ label }) => label)
+  const labels = groups.value.slice(0, SAMPLED_RUNS).map(({ shortLabel }) => shortLabel)
   // The first column also has a checkbox, a colour, the end of the run ID and the baseline button.
   return [152 + PADDING_PX + textWidth(['Name ↓', ...names, ...labels], 36), ...columns.value.map(widthOf)]
 })

@@ -6,23 +6,37 @@ import { batch, signal } from '@preact/signals'
 import { linkOf, USUAL, viewOf, type View } from '../../model/core-link.ts'
 import { extrasOf, settingsOf, withSettings, type SavedView } from '../../model/core-views.ts'
 import { selectionOf } from '../../model/core-workspace.ts'
+import type { FirstProject } from '../../types.ts'
+import { runQueries } from '../client.ts'
 import {
   ownLayout,
   preference,
   replaceLayout,
-  showTemporary,
+  selectLayout,
   shownLayout,
+  showTemporary,
   storage,
   syncPreferences,
   temporary,
   type Temporary,
 } from '../preferences.ts'
 import { errorText } from '../request.ts'
-import { client, record, view, viewOfLocation, type HistoryEntry } from '../store.ts'
+import { client, type HistoryEntry, linked, record, view, viewOfLocation } from '../store.ts'
 import { loadSavedViews, savedViews } from './saved-views.ts'
 
 const settings = preference('settings', settingsOf(USUAL))
-const withOwnSettings = (place: View): View => withSettings(place, viewOf(settings.peek()))
+let first: FirstProject = { project: '', isOnlyOne: true }
+
+/** With one project, "All projects" is that project, so that its workspace stays when a second appears. */
+const enter = ({ project }: View): void => selectLayout(project || (first.isOnlyOne ? first.project : ''))
+
+function withOwnSettings(place: View): View {
+  enter(place)
+  const own = viewOf(settings.peek())
+  // Earlier releases stored the settings of the last project that was open.
+  const fits = ['', place.project || first.project].includes(own.project)
+  return { ...withSettings(place, fits ? own : USUAL), project: place.project }
+}
 
 /** Why a link's saved view was not opened; '': it was. */
 export const linkProblem = signal('')
@@ -30,6 +44,7 @@ export const linkProblem = signal('')
 /** Opens the address once the viewer's layout has arrived. Later calls retry storing its changes. */
 export async function syncView(): Promise<void> {
   const isFirst = storage.peek() === null
+  if (isFirst) first = await runQueries.firstProject(linked.peek()[0])
   await syncPreferences()
   if (!isFirst) return
   await openAddress(true)
@@ -58,8 +73,10 @@ async function openAddress(isLoad: boolean): Promise<void> {
   // Such as the links that `rankzero ui` prints. No filter may hide the runs that they name.
   const isPlain = isLoad && settingsOf(asked) === settingsOf(USUAL)
   const unfiltered = asked.runs.length > 1 && { runFilter: '', groupBy: '' }
-  const next = isPlain ? { ...withOwnSettings(asked), ...unfiltered } : asked
-  const isOwn = asked.shown.length === 0 && settingsOf(next) === settingsOf(viewOf(settings.peek()))
+  const isOpen = isPlain && asked.project === '' && !first.isOnlyOne
+  const own = withOwnSettings(isOpen ? { ...asked, project: first.project } : asked)
+  const next = isPlain ? { ...own, ...unfiltered } : asked
+  const isOwn = asked.shown.length === 0 && settingsOf(next) === settingsOf(own)
   show(next, isOwn ? null : { name: '', layout: { ...ownLayout(), ...selectionIn(asked) } })
 }
 
@@ -86,10 +103,17 @@ function show(
   link = linkOf(next),
 ): void {
   batch(() => {
+    if (!client.isSaved) enter(next)
     showTemporary(shown)
     record(how, link)
     view.value = next
   })
+}
+
+/** Opens the viewer's own view of a project, or with '' of all. */
+export function openProject(project: string): void {
+  const place = { ...USUAL, section: view.peek().section, project }
+  batch(() => show(client.isSaved ? place : withOwnSettings(place), null, 'pushState'))
 }
 
 export const returnToOwnView = (): void =>
@@ -103,4 +127,8 @@ export function keepView(): void {
 
 /** Shows the current page with the default settings and layout, as a temporary view. */
 export const showDefaultView = (): void =>
-  show({ ...USUAL, section: view.peek().section }, { name: '', layout: {} }, 'pushState')
+  show(
+    { ...USUAL, section: view.peek().section, project: view.peek().project },
+    { name: '', layout: {} },
+    'pushState',
+  )

@@ -20,15 +20,16 @@ import {
 
 export function ViewMenu(): JSX.Element {
   const shown = temporary.value
+  const current = shown === null ? 'My view' : shown.name || 'Temporary view'
   const trigger = (
     <>
       <Icon name="bookmark" />
-      <bdi class="ellipsis">{shown === null ? 'My view' : shown.name || 'Temporary view'}</bdi>
+      <bdi class="ellipsis">{current}</bdi>
       <Icon name="down" />
     </>
   )
   return (
-    <Menu label="Saved views" class="picker" trigger={trigger}>
+    <Menu label="Saved views" class="picker" {...{ current, trigger }}>
       <Items />
     </Menu>
   )
@@ -110,7 +111,7 @@ function SaveDialog(): JSX.Element {
         <input value={text} spellcheck={false} onInput={(event) => setText(event.currentTarget.value)} />
       </label>
       <small>
-        Saves this page with its filter, visible runs, charts and columns.{' '}
+        Saves this page with its filter, visible runs, charts, text and columns.{' '}
         {savesLocally()
           ? 'You cannot write to this dashboard, so the view is kept in this browser.'
           : 'Everyone who opens this dashboard can choose it.'}

@@ -2,15 +2,25 @@
 import { computed, signal } from '@preact/signals'
 import type { JSX, TargetedPointerEvent } from 'preact'
 import { preference } from '../preferences.ts'
+import { widestOf } from '../ruler.ts'
+import { labels } from '../run-name.tsx'
 
 const [LEAST_PX, DEFAULT_PX, MOST_PX, KEY_STEP_PX] = [220, 280, 720, 20]
 
-const stored = preference<number>('sidebarWidth', DEFAULT_PX)
+/** What a row has beside its label, the widest fitted sidebar, and how many are measured. */
+const [CONTROLS_PX, FITTED_PX_MAX, LABELS_MEASURED] = [120, 400, 100]
+
+const fitted = computed(() => {
+  const widest = widestOf([...labels.value.values()].slice(0, LABELS_MEASURED), '500 13px system-ui')
+  return Math.max(DEFAULT_PX, Math.min(FITTED_PX_MAX, widest + CONTROLS_PX))
+})
+/** 0: as wide as the labels need. */
+const stored = preference<number>('sidebarWidth', 0)
 /** The width during a drag, which is stored only at its end. */
 const dragged = signal<number | null>(null)
 const bounded = (width: number): number => Math.round(Math.min(MOST_PX, Math.max(LEAST_PX, width)))
 
-export const sidebarWidth = computed(() => bounded(dragged.value ?? stored.value))
+export const sidebarWidth = computed(() => bounded(dragged.value ?? (stored.value || fitted.value)))
 
 function store(width: number): void {
   stored.value = bounded(width)
@@ -44,7 +54,7 @@ export const Resizer = (): JSX.Element => (
     onPointerDown={start}
     onPointerMove={move}
     onLostPointerCapture={() => store(sidebarWidth.peek())}
-    onDblClick={() => store(DEFAULT_PX)}
+    onDblClick={() => (stored.value = 0)}
     onKeyDown={press}
   />
 )

@@ -11,7 +11,15 @@ import { Link } from '../link.tsx'
 import { Menu } from '../menu.tsx'
 import { RunActions } from '../run-actions.tsx'
 import { chooseColour, colourOfRun, dashOfRun, palette } from '../run-colours.ts'
-import { clearHighlight, highlighting, MiddleCut, nameOf, RunName } from '../run-name.tsx'
+import {
+  clearHighlight,
+  highlighting,
+  labelOfRun,
+  MiddleCut,
+  nameOf,
+  RunName,
+  spokenNameOf,
+} from '../run-name.tsx'
 import { baselineRun, filteredRuns, isLoaded, showRuns, sort, toggleRun } from '../store.ts'
 import { collapsed, toggleGroup } from '../table/state.ts'
 import { paramLabel } from '../table/values.tsx'
@@ -163,7 +171,7 @@ function Facts({ run }: { run: RunLine }): JSX.Element {
       {(kind === 'field' || !isUneventful) && <Badge run={run} />}{' '}
       {baselineRun.value?.id === run.id && 'Baseline · '}
       {run.archived === true && 'Archived · '}
-      {run.name === '' && `${run.id.slice(-6)} · `}
+      {run.name === '' && labelOfRun(run.id) !== run.id.slice(-6) && `${run.id.slice(-6)} · `}
       {kind === 'field' ? (
         since(run.startedAt)
       ) : (
@@ -206,7 +214,7 @@ function RunRow(
           class="run-name"
           to={{ runs: [run.id] }}
           title={`${titleOf(run)}\n${run.id}`}
-          aria-label={name}
+          aria-label={spokenNameOf(run)}
           tabIndex={tabIndex}
         >
           <RunName run={run} />
@@ -223,7 +231,11 @@ function GroupRow({ group, tabIndex, onFocus }: FocusProps & { group: Group }): 
   const shown = ids.filter((id) => visibleIds.value.has(id)).length
   const isOn = shown === ids.length || (shown > 0 && 'mixed')
   return (
-    <li class={shown > 0 ? 'run-row group-row' : 'run-row group-row off'} onFocusIn={onFocus}>
+    <li
+      class={shown > 0 ? 'run-row group-row' : 'run-row group-row off'}
+      onFocusIn={onFocus}
+      {...highlighting(ids.find((id) => visibleIds.value.has(id)) ?? '')}
+    >
       <Eye
         name={`group ${group.label}`}
         isOn={isOn}
@@ -241,7 +253,7 @@ function GroupRow({ group, tabIndex, onFocus }: FocusProps & { group: Group }): 
       >
         <span class="run-text">
           <b>
-            <MiddleCut text={group.label} />
+            <MiddleCut text={group.shortLabel} />
           </b>
           <small>
             {count(shown)} of {count(ids.length)} visible

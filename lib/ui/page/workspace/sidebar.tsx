@@ -23,6 +23,7 @@ import {
 } from '../store.ts'
 import { GroupBy } from '../sweep/group-by.tsx'
 import { count } from '../words.ts'
+import { LabelBy } from './label-by.tsx'
 import { Resizer, sidebarWidth } from './resizer.tsx'
 import { RunList } from './run-list.tsx'
 
@@ -38,6 +39,7 @@ export function Sidebar({ metrics }: { metrics: readonly string[] }): JSX.Elemen
       <div class="sidebar-head">
         <RunFilter />
         <GroupBy runs={listed} value={groupBy.value} onChange={(key) => go({ groupBy: key })} />
+        <LabelBy />
         <SortBy metrics={metrics} />
       </div>
       <div class="selection">

@@ -9,15 +9,18 @@ import { Compare } from '../compare.tsx'
 import { Icon } from '../icon.tsx'
 import { MediaSections } from '../media.tsx'
 import { preference } from '../preferences.ts'
-import { metricsOf, Section, Sections } from '../sections.tsx'
+import { metricsOf, Section, Sections, systemMetricsOf } from '../sections.tsx'
 import { Rows } from '../series.ts'
+import { useLoaded } from '../side-panel.tsx'
 import {
   allRuns,
+  client,
   dir,
   filteredRuns,
   go,
   isLoaded,
   linked,
+  noMatchHint,
   project,
   runs,
   select,
@@ -25,10 +28,11 @@ import {
   visibleRuns,
 } from '../store.ts'
 import { ChartControls, Search, Tabs } from '../toolbar.tsx'
+import { openProject } from '../views/address.ts'
 import { visibleGroups } from './groups.ts'
 import { Sidebar } from './sidebar.tsx'
 
-const TABS = { charts: 'Charts', media: 'Media', about: 'Differences' }
+const TABS = { charts: 'Charts', media: 'Media', system: 'System', about: 'Differences' }
 const EXAMPLE = `import rankzero
 
 run = rankzero.init(project="demo")
@@ -70,12 +74,15 @@ export function Workspace(): JSX.Element {
           <Tabs labels={TABS} current={tab.value} />
           <div class="tools">
             {tab.value !== 'about' && <Search what={tab.value === 'media' ? 'media' : 'metrics'} />}
-            {tab.value === 'charts' && <ChartControls runs={visible} metrics={metrics.value} />}
+            {['charts', 'system'].includes(tab.value) && (
+              <ChartControls runs={visible} metrics={metrics.value} />
+            )}
           </div>
         </div>
         {missing.length > 0 && <p class="problem">Not found in this directory: {missing.join(', ')}</p>}
         {visible.length === 0 && <NothingVisible />}
-        {visible.length > 0 && tab.value === 'charts' && <Charts />}
+        {visible.length > 0 && tab.value === 'charts' && <Charts names={metrics.value} />}
+        {visible.length > 0 && tab.value === 'system' && <SystemCharts />}
         {visible.length > 0 && tab.value === 'media' && <MediaSections runs={visible} />}
         {visible.length > 0 && tab.value === 'about' && <Compare runs={visible} />}
       </div>
@@ -83,7 +90,16 @@ export function Workspace(): JSX.Element {
   )
 }
 
-function Charts(): JSX.Element {
+/** The run list has no system metrics, so their names come from the statuses of the first runs. */
+function SystemCharts(): JSX.Element | null {
+  const ids = visibleRuns.value.slice(0, RUNS_VISIBLE_AT_FIRST).map(({ id }) => id)
+  const load = async (): Promise<string[]> =>
+    systemMetricsOf(await Promise.all(ids.map((id) => client.status(id, true))))
+  const { value: names, note } = useLoaded(ids, load, ids)
+  return names === undefined ? note : <Charts names={names} />
+}
+
+function Charts({ names }: { names: readonly string[] }): JSX.Element {
   const [visible, groups] = [visibleRuns.value, visibleGroups.value]
   const ids = visible.map(({ id }) => id)
   const previous = useRef<Rows | null>(null)
@@ -97,14 +113,14 @@ function Charts(): JSX.Element {
   )
   return (
     <>
-      {isComparison.value && (
+      {isComparison.value && tab.value === 'charts' && (
         <div class="sections">
           <Section id="comparison" title="Comparison" size={visible.length}>
             <Compare runs={visible} />
           </Section>
         </div>
       )}
-      <Sections names={metrics.value} chartOf={chartOf} rows={rows} groups={groups} />
+      <Sections names={names} chartOf={chartOf} rows={rows} groups={groups} />
     </>
   )
 }
@@ -127,9 +143,9 @@ function NothingVisible(): JSX.Element {
     filteredRuns.value.length > 0
       ? ['No run is visible', 'Show the newest runs', () => select(DEFAULT_SELECTION)]
       : view.value.runFilter !== ''
-        ? ['No run matches the filter', 'Clear the filter', () => go({ runFilter: '' })]
+        ? [`No run matches the filter${noMatchHint.value}`, 'Clear the filter', () => go({ runFilter: '' })]
         : project.value !== ''
-          ? ['This project has no runs to list', 'Show all projects', () => go({ project: '' })]
+          ? ['This project has no runs to list', 'Show all projects', () => openProject('')]
           : ['All runs are archived', 'List archived runs', () => go({ showArchived: true })]
   return (
     <div class="empty">
