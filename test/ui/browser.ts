@@ -112,3 +112,10 @@ export const drawnWithin = (chart: Locator, from: number, to: number): Promise<n
     },
     [from, to] as const,
   )
+
+/** The dashboard opens on the project of the newest run. */
+export async function showAllProjects(page: Page): Promise<void> {
+  await page.locator('[data-run]').first().waitFor()
+  await page.locator('.picker.project').click()
+  await page.getByRole('button', { name: /^All projects/ }).click()
+}

@@ -266,7 +266,9 @@ it('keeps the log scale, y range and pin of one chart across a reload, and expan
   await page.keyboard.press('Escape')
   await chart.getByRole('button', { name: 'Pin loss' }).click()
   await page.reload()
-  await expect.poll(async () => yLabelsOf(await loaded('loss'))).toEqual(['1', '10', '100', '1,000'])
+  await expect
+    .poll(async () => yLabelsOf(await loaded('loss')))
+    .toEqual(['1', '3', '10', '30', '100', '300', '1,000'])
   expect(await chart.getByRole('button', { name: 'Pin loss' }).getAttribute('aria-pressed')).toBe('true')
   await chart.getByRole('button', { name: 'Expand loss' }).click()
   const dialog = page.getByRole('dialog', { name: 'loss' })

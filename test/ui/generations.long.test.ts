@@ -82,10 +82,12 @@ async function expectGenerations(page: Page): Promise<void> {
   const table = page.locator('.of-table .tile').first()
   const cells = table.locator('tbody tr').nth(1).locator('td')
   await cells.first().waitFor()
-  expect(await page.locator('.of-table .tile-run').allTextContents()).toEqual(['cfg4.0', 'cfg1.5'])
+  expect(await page.locator('.of-table .tile-run').allTextContents()).toEqual(
+    ['cfg4.0', 'cfg1.5'].map((end) => `dit-xl-2-imagenet256-rectified-flow-${end}`),
+  )
   expect((await cells.allTextContents()).slice(0, 3)).toEqual(['12345678902', 'Question 1?', '200.1'])
   expect((await cells.last().boundingBox())!.width).toBeGreaterThan(600)
-  await table.getByRole('searchbox').fill('ANSWER 17?')
+  await table.getByRole('searchbox').fill('ANSWER 17 at')
   await table.getByText('1 of 30 rows').waitFor()
   await table.getByText('Question 17?').click()
   const panel = page.locator('.side-panel')

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it, test } from 'vitest'
 import { envOf, PYTHON, script } from '../python/kit.ts'
 import { Place, until, type Started } from '../scenario/harness.ts'
-import { drawnWithin, pixelsOf, Viewer } from './browser.ts'
+import { drawnWithin, pixelsOf, showAllProjects, Viewer } from './browser.ts'
 
 /** Far from the others, so that averages would hide it; all ranks log half a million points. */
 const [RANKS, STEPS, SPIKE, SPIKE_AT] = [6, 40_000, 50, 12_345]
@@ -49,6 +49,7 @@ beforeAll(async () => {
   await until('all planned steps', 120_000, () => (place.picture()?.books.merged ?? 0) > 2 * RANKS * STEPS)
   ;[first = '', last = ''] = place.runs()
   viewer = await Viewer.open(place)
+  await showAllProjects(viewer.page)
 })
 afterAll(async () => {
   writeFileSync(join(place.root, 'end'), '')

@@ -109,9 +109,9 @@ test('user text stays text in cells and in the CSV, which has exact values', asy
   const [header, ...lines] = readFileSync(await file.path(), 'utf8')
     .trim()
     .split('\n')
-  expect(header).toMatch(/^id,name,status,tags,val\/score \(best\),val\/score \(last\),.*summary.test\/acc/)
+  expect(header).toMatch(/^id,name,status,val\/score \(best\),val\/score \(last\),.*,tags,summary.test\/acc/)
   expect(lines).toHaveLength(4)
-  expect(lines[0]).toContain(',b,finished,"[""baseline""]",0.125,0.9,')
+  expect(lines[0]).toMatch(/,b,finished,0\.125,0\.9,.*,"\[""baseline""\]",/)
   expect(lines[2]!.split(`,"'${HOSTILE.replaceAll('"', '""')}",`)).toHaveLength(3)
 })
 

@@ -121,7 +121,7 @@ it('keeps hostile names as text in the plots, the link and the grouping', async 
   await viewer.go('#/')
   await page.getByLabel('Group by').selectOption({ label: HOSTILE })
   await page.getByLabel('Grouping hyperparameter 2').selectOption({ label: 'lr' })
-  await page.getByText(`${HOSTILE}=</svg><b>2, lr=0.1`).first().waitFor()
+  await page.getByTitle(`${HOSTILE}=</svg><b>2, lr=0.1`).getByText('</svg><b>2, 0.1').first().waitFor()
   expect(await page.locator('img').count()).toBe(0)
   expect(viewer.complaints).toEqual([])
 })

@@ -51,7 +51,7 @@ async function open(scenario: Scenario, hash = '#/?'): Promise<Page> {
   return visit(`${hash}&project=${encodeURIComponent(PROJECTS[scenario])}`)
 }
 
-const texts = (page: Page | Locator, selector: string) =>
+const expectTexts = (page: Page | Locator, selector: string) =>
   expect.poll(() => page.locator(selector).allTextContents())
 const press = (page: Page | Locator, name: string | RegExp) =>
   page.getByRole('button', { name }).first().press('Enter')
@@ -95,12 +95,12 @@ it.each(Object.keys(PROJECTS) as Scenario[])(
 
 it('keeps two algorithms apart, and marks only runs that end early', async () => {
   let page = await open('ppo', '#/runs?group=all-but-seed')
-  await texts(page, 'tr.group th button').toEqual(['exp_name=ppo', 'exp_name=sac'])
-  await texts(page, '.end-mark').toEqual([])
+  await expectTexts(page, 'tr.group th button').toEqual(['exp_name=ppo', 'exp_name=sac'])
+  await expectTexts(page, '.end-mark').toEqual([])
   page = await open('vision', '#/runs?group=all-but-seed&filter=model.depth=12')
-  await texts(page, 'tr.group [data-column="metric:val/loss"] .end-mark').toEqual(['@499'])
+  await expectTexts(page, 'tr.group [data-column="metric:val/loss"] .end-mark').toEqual(['@499'])
   page = await open('search', '#/sweep?')
-  await texts(page, '.point[data-apart]').toHaveLength(9)
+  await expectTexts(page, '.point[data-apart]').toHaveLength(9)
   await expectAccessible(page)
 })
 
@@ -109,10 +109,10 @@ it('a click anywhere on a spike names its rank and what moved, and the link open
   const area = viewer.chart('train/loss', page).locator('.u-over')
   const { width, height } = (await area.boundingBox())!
   await area.click({ position: { x: (width * 4321) / 5999 + 1, y: 0.895 * height } })
-  await texts(page, '.step-moves a').toEqual(['train/grad_norm', 'grad_norm/layers.17.attn'])
+  await expectTexts(page, '.step-moves a').toEqual(['train/grad_norm', 'grad_norm/layers.17.attn'])
   await expectAccessible(page)
   const other = await visit(new URL(page.url()).hash)
-  await texts(other, '.side-panel h2').toEqual(['Step 4,321'])
+  await expectTexts(other, '.side-panel h2').toEqual(['Step 4,321'])
   await other.getByText('document 88213').waitFor()
   await other.locator('.open-step').first().waitFor({ state: 'attached' })
   await other.locator('.side-panel').getByRole('link', { name: 'Run page' }).click()
@@ -126,21 +126,21 @@ it('of two ranks, selects the one that has changed', async () => {
   const area = viewer.chart('train/tokens_per_s', page).locator('.u-over')
   const { width, height } = (await area.boundingBox())!
   await area.click({ position: { x: (width * 40) / 72, y: height / 2 } })
-  await page.getByText('Logs of rank 1').waitFor()
+  await expectTexts(page, '.step-ranks [aria-pressed="true"] > :first-child').toEqual(['Rank 1'])
 })
 
 it('a workspace is arranged by keyboard, stays in its project, and becomes a report', async () => {
   await make('plots')
   await make('search')
   let page = await visit('#/')
-  await texts(page, '.picker.project').toEqual([PROJECTS[[...made].at(-1)!]])
+  await expectTexts(page, '.picker.project').toEqual([PROJECTS[[...made].at(-1)!]])
   const choose = async (menu: string | RegExp, item: string): Promise<void> => {
     await press(page, menu)
     await press(page.locator(':popover-open'), item)
   }
   const pick = async (menu: string, label: string, option: string): Promise<void> => {
     await press(page, menu)
-    await page.locator(':popover-open').getByLabel(label).selectOption({ label: option })
+    await page.locator(':popover-open').getByRole('combobox', { name: label }).selectOption({ label: option })
     await page.keyboard.press('Escape')
   }
   await choose('Project', PROJECTS.search)
@@ -159,9 +159,9 @@ it('a workspace is arranged by keyboard, stays in its project, and becomes a rep
   await page.getByLabel('learning_rate', { exact: true }).press('Space')
   await page.keyboard.press('Escape')
   const expectArranged = async (): Promise<void> => {
-    await texts(page, '.chart .metric').toEqual(['eval/f1', 'train/loss', 'eval/loss'])
-    await texts(page, '.section-text').toEqual([`Why:\n${MARKUP}`])
-    await texts(page, '.run-name').toContainEqual(expect.stringMatching(/^learning_rate=\d\.\d\de-5$/))
+    await expectTexts(page, '.chart .metric').toEqual(['eval/f1', 'train/loss', 'eval/loss'])
+    await expectTexts(page, '.section-text').toEqual([`Why:\n${MARKUP}`])
+    await expectTexts(page, '.run-name').toContainEqual(expect.stringMatching(/^learning_rate=\d\.\d\de-5$/))
     const chart = viewer.chart('eval/f1', page)
     await chart.locator('.u-over').hover()
     await page.locator('.tooltip-head', { hasText: 'eval/loss' }).waitFor()
@@ -173,7 +173,7 @@ it('a workspace is arranged by keyboard, stays in its project, and becomes a rep
   }
   await expectArranged()
   await choose('Project', PROJECTS.plots)
-  await texts(page, '.run-name, .section-text').toEqual(['skill=0.6', 'skill=0.2'])
+  await expectTexts(page, '.run-name, .section-text').toEqual(['skill=0.6', 'skill=0.2'])
   await page.goBack()
   await page.reload()
   await expectArranged()
@@ -195,7 +195,11 @@ it('a workspace is arranged by keyboard, stays in its project, and becomes a rep
 
 it('compares system metrics across runs', async () => {
   const page = await open('llm', '#/?tab=system')
-  await texts(viewer.chart('sys/cpu', page), '.middle-cut').toEqual(['sys/cpu', '1b-main', '1b-warmup200'])
+  await expectTexts(viewer.chart('sys/cpu', page), '.middle-cut').toEqual([
+    'sys/cpu',
+    '1b-main',
+    '1b-warmup200',
+  ])
 })
 
 it('draws each kind of wandb.plot', async () => {
@@ -204,12 +208,12 @@ it('draws each kind of wandb.plot', async () => {
   for (const [name, count] of Object.entries(marks)) {
     const tile = page.getByRole('article', { name }).locator('.tile').first()
     await tile.scrollIntoViewIfNeeded()
-    await texts(tile, '.values, .value-bars i, .matrix td').toHaveLength(count)
+    await expectTexts(tile, '.values, .value-bars i, .matrix td').toHaveLength(count)
   }
-  await texts(page, '.media b').toEqual([])
+  await expectTexts(page, '.media b').toEqual([])
   await expectAccessible(page)
   await press(page, 'Table')
-  await texts(page, '.row-count').toEqual(['9 rows'])
+  await expectTexts(page, '.row-count').toEqual(['9 rows'])
 })
 
 it('finds a phrase among completions, and keeps their history short', async () => {
@@ -217,7 +221,7 @@ it('finds a phrase among completions, and keeps their history short', async () =
   await page.getByPlaceholder('Search rows').first().fill('7 boxes')
   await page.getByText('4 of 32 rows').waitFor()
   await page.locator('.logged-table tbody tr').first().click()
-  await texts(page, '.row-step dl').toHaveLength(40)
+  await expectTexts(page, '.row-step dl').toHaveLength(40)
   expect(await page.locator('.side-panel').evaluate((one) => one.scrollHeight)).toBeLessThan(9000)
 })
 
@@ -239,6 +243,6 @@ it('the terminal shows what matters, and repeated flags add up', async () => {
   expect([runs.match(/finished/g)!.length, /optim\.lr[^]*@499/.test(runs)]).toEqual([8, true])
   expect(await cli('compare 1b-main 1b-warmup200')).toMatch(/layers\.2\.[^]*layers\.10\./)
   expect(await cli('runs --filter lr=0.4')).toContain("did you mean 'optim.lr'")
-  expect(await cli('status 1b-mian')).toContain('did you mean "1b-main"')
+  expect(await cli('status 1b-man')).toContain('did you mean "1b-main"')
   expect(await cli('runs --project x')).toContain('--filter project=')
 })

@@ -7,7 +7,7 @@ import { runs } from '../../lib/read.ts'
 import { editsPath } from '../../lib/query/edits.ts'
 import { envOf, PYTHON, script } from '../python/kit.ts'
 import { Place } from '../scenario/harness.ts'
-import { SIZE, Viewer } from './browser.ts'
+import { showAllProjects, SIZE, Viewer } from './browser.ts'
 
 const HOSTILE = '=1+1,<img src=x onerror="document.title=1">'
 const PREFIX = 'gpt2-medium-fineweb-edu-'
@@ -52,11 +52,13 @@ afterAll(async () => {
 async function profile(link = ''): Promise<Page> {
   const opened = (await viewer.elsewhere(link)).page
   await opened.locator('[data-run]').first().waitFor()
+  if (!new URL(link, viewer.link).hash.includes('?')) await showAllProjects(opened)
   return opened
 }
 
-const button = (name: string, on = page): Locator => on.getByRole('button', { name, exact: true })
-const tab = (name: string, on = page): Promise<void> => on.getByRole('link', { name, exact: true }).click()
+const button = (name: string | RegExp, on = page): Locator => on.getByRole('button', { name, exact: true })
+const tab = (name: string | RegExp, on = page): Promise<void> =>
+  on.getByRole('link', { name, exact: true }).click()
 const runOf = (variant: string) =>
   runs({ dir: place.dir, archived: true }).find(({ status }) => status.name.endsWith(variant))!
 const rowOf = (variant: string): Locator =>
@@ -107,7 +109,7 @@ async function copiedLink(): Promise<string> {
 }
 
 async function saveAs(name: string): Promise<void> {
-  await button('Saved views').click()
+  await button(/^Saved views/).click()
   await button('Save view…').click()
   await page.getByRole('dialog').getByLabel('Name').fill(name)
   await page.keyboard.press('Enter')
@@ -119,7 +121,7 @@ it('keeps settings across page changes, Back and a new visit, for this viewer on
   await changeView()
   await tab('Runs')
   await button('Sort by Name').click()
-  await tab(PREFIX + VARIANTS[0])
+  await tab(new RegExp(PREFIX + VARIANTS[0]))
   expect(await page.getByRole('slider', { name: 'Smoothing' }).inputValue()).toBe('0.6')
   await page.keyboard.press('s')
   await page.goBack()
@@ -128,6 +130,7 @@ it('keeps settings across page changes, Back and a new visit, for this viewer on
   await stored('smooth=0.9')
   await page.goto('about:blank')
   await page.goto(viewer.link.href)
+  await showAllProjects(page)
   await expectState({ ...CHANGED, smoothing: '0.9' })
   await tab('Runs')
   expect(await page.locator('th[aria-sort]').getAttribute('data-column')).toBe('name')
@@ -161,6 +164,7 @@ it("opens a link without changing the sender's or the recipient's own view", asy
   await button('Back to my view', recipient).click()
   await expectState(own, recipient)
   await recipient.goto(viewer.link.href)
+  await showAllProjects(recipient)
   await expectState(own, recipient)
   await page.reload()
   await expectState(CHANGED)
@@ -168,6 +172,7 @@ it("opens a link without changing the sender's or the recipient's own view", asy
   await recipient.goto(link)
   await button('Make it my view', recipient).click()
   await recipient.goto(new URL(link).href.split('#')[0]!)
+  await showAllProjects(recipient)
   await expectState(CHANGED, recipient)
 })
 
@@ -175,13 +180,13 @@ it('restores a saved view in a new browser profile in two clicks, and by its lin
   page = await profile()
   await changeView()
   await saveAs(HOSTILE)
-  await button('Saved views').click()
+  await button(/^Saved views/).click()
   await button(`Share view ${HOSTILE}`).click()
   const link = await copiedLink()
 
   const other = await profile()
   await expectState(DEFAULT, other)
-  await button('Saved views', other).click()
+  await button(/^Saved views/, other).click()
   await button(HOSTILE, other).click()
   await expectState(CHANGED, other)
   expect(await other.getByRole('region', { name: 'Temporary view' }).textContent()).toContain(HOSTILE)
@@ -189,7 +194,7 @@ it('restores a saved view in a new browser profile in two clicks, and by its lin
   await other.goto(link)
   await expectState(CHANGED, other)
 
-  await button('Saved views').click()
+  await button(/^Saved views/).click()
   await button(`Delete view ${HOSTILE}`).click()
   await button('Delete').click()
   await page.getByRole('dialog').waitFor({ state: 'detached' })
@@ -207,8 +212,9 @@ it("keeps a reader's views in the browser, and refuses invalid ones", async () =
   await saveAs('mine')
   await button('Show all').click()
   await page.goto(reader.href)
+  await showAllProjects(page)
   await expectState({ ...CHANGED, visible: 5 })
-  await button('Saved views').click()
+  await button(/^Saved views/).click()
   await button('mine this browser').click()
   await expectState(CHANGED)
 
@@ -234,9 +240,9 @@ it('starts each viewer from the layout that an earlier release stored', async ()
 
 it('lists one project, and shows the part of long names that differs', async () => {
   page = await profile()
-  await button('Project').click()
+  await button(/^Project/).click()
   await button('lm 4').click()
-  const short = ['lion', 'adam'].flatMap((one) => [0, 1].map((at) => `${one} batch=${64 + at} a_seed=${at}`))
+  const short = ['lion', 'adam'].flatMap((one) => [0, 1].map((at) => `${one} batch=${64 + at}`))
   await expect.poll(() => page.locator('.run-name').allTextContents()).toEqual(short.toReversed())
   const chart = viewer.chart('train/loss', page)
   await expect.poll(() => chart.locator('h3').textContent()).toContain('4 runs')
@@ -250,7 +256,7 @@ it('lists one project, and shows the part of long names that differs', async () 
   expect(await chart.locator('[data-highlighted]').getAttribute('data-highlighted')).toBe(
     await row.getAttribute('data-run'),
   )
-  await button('Project').hover()
+  await button(/^Project/).hover()
   await chart.locator('[data-highlighted]').waitFor({ state: 'detached' })
   await button(`Color of ${PREFIX}adam-bs64-seed2`).click()
   await button('Color 9').click()
@@ -277,6 +283,7 @@ it('lists one project, and shows the part of long names that differs', async () 
 
 it('has a resizable sidebar, which neither the keyboard nor a phone has to get past', async () => {
   page = await profile()
+  await page.reload()
   await viewer.chart('train/loss', page).locator('canvas').waitFor()
   for (const key of ['Tab', 'Enter']) await page.keyboard.press(key)
   expect(await page.locator('.chart :focus').count()).toBe(1)

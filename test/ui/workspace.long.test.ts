@@ -55,7 +55,7 @@ const colours = async (): Promise<Record<string, string | null>> =>
 const storedLayout = (): Promise<unknown> =>
   page.evaluate(async () => {
     const response = await fetch(`api/viewer?id=${/viewer=(\w+)/.exec(document.cookie)![1]}`)
-    return ((await response.json()) as { own: unknown }).own
+    return (JSON.parse((await response.text()).replace(/project:\\"\w*\\":/g, '')) as { own: unknown }).own
   })
 
 it('starts in an empty directory, and then shows the newest ten runs as they arrive', async () => {

@@ -87,7 +87,7 @@ await page.locator('.step-moves li').first().waitFor()
 await take('step-panel')
 
 const [, script] = /```py\n([^]*?)```/.exec(readFileSync(join(ROOT, 'docs/guide/loss-spikes.md'), 'utf8'))
-await open(`#/run/${await train('--nproc', '4', '--', 'python3', '-c', script)}`)
+await open(`#/run/${await train('--nproc', '8', '--', 'python3', '-c', script)}`)
 await page.getByPlaceholder('Search metrics').fill('layers/*/grad_norm')
 await take('heatmap')
 

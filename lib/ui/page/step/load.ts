@@ -101,17 +101,22 @@ export async function loadSpot(point: Point, isStale: () => boolean): Promise<Sp
 
 /** Roles count their own steps, so only the metrics of the same role are compared. */
 export async function loadMoves(
-  { run, metric, role, step, lastStep, previous, next }: Spot,
+  { run, metric, role, step, lastStep, previous, next, around, gap: clickedGap }: Spot,
   isStale: () => boolean,
 ): Promise<{ moves: Move[]; compared: number; total: number }> {
   const all = (chartedRun(run)?.metrics ?? []).filter((one) => one.role === role && one.metric !== metric)
   const names = inSight(all.map((one) => one.metric)).slice(0, STEP_METRICS_MAX)
   const steps: Steps = [previous ?? step, next ?? lastStep]
+  const rowsMin = (0.75 * (steps[1] - around[0])) / clickedGap
   const series: Sent[] = []
   for (let from = 0; from < names.length && !isStale(); from += SERIES_ASKED_MAX) {
     const some = names.slice(from, from + SERIES_ASKED_MAX)
-    // Each metric needs its own earlier rows. Those with a similar gap share a request.
-    const whole = await seriesOf(run, some, [0, Infinity], isStale, 8)
+    const near = await seriesOf(run, some, [around[0], steps[1]], isStale)
+    const dense = near.filter(({ length }) => length >= rowsMin)
+    series.push(...dense)
+    // A sparser metric needs its own earlier rows. Those with a similar gap share a request.
+    const sparse = some.filter((name) => !dense.some((one) => one.metric === name))
+    const whole = sparse.length === 0 ? [] : await seriesOf(run, sparse, [0, Infinity], isStale, 8)
     for (const [gap, alike] of groupBy(whole, ({ columns }) => 2 ** Math.round(Math.log2(gapOf(columns))))) {
       const window: Steps = [Math.max(0, steps[0] - ROWS_BEFORE * gap), steps[1] + 2 * gap]
       series.push(
