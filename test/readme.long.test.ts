@@ -82,7 +82,7 @@ async function type(commands: readonly string[]): Promise<{ output: string; stat
 describe('what README and guide show is what comes out', () => {
   test('every block is a console, a file or a picture', () => {
     const begins: Record<string, RegExp> = {
-      console: /^\$ /, js: FILE_NAME, py: FILE_NAME, text: /^/,
+      console: /^\$ /, js: FILE_NAME, ts: FILE_NAME, py: FILE_NAME, text: /^/,
     }
     expect(blocks.filter(({ language, text }) => !begins[language]?.test(text))).toEqual([])
     expect(PAGES.map(fromRoot).join('').split('```').length - 1).toBe(2 * blocks.length)

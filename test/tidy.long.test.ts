@@ -18,10 +18,13 @@ const README_CODE_BEFORE = 40
 
 /** From the ground up: a folder or entry point of lib/ imports only itself and what precedes it here. */
 const ORDER = [
-  'base', 'rank', 'record', 'diagnosis', 'http', 'config', 'journal', 'daemon', 'ledger', 's3', 'artifact',
-  'logger', 'wire', 'lock', 'transport', 'agent', 'backend', 'session', 'state', 'derived', 'query',
-  'delivery', 'fork', 'indexer', 'bucket', 'aggregator', 'reader', 'read.ts', 'importer', 'ui', 'launch',
-  'launch.ts', 'relay', 'cli', 'index.ts',
+  'base', 'rank', 'record', 'diagnosis', 'http', 'config', 'daemon',
+  'journal', 'wire', 'ledger', 's3', 'artifact', 'lock',
+  'logger', 'transport', 'agent',
+  'backend',
+  'session', 'state', 'derived', 'query', 'fork', 'indexer', 'bucket',
+  'delivery', 'aggregator', 'launch', 'launch.ts', 'relay',
+  'reader', 'read.ts', 'importer', 'ui', 'cli', 'index.ts',
 ]
 /** The only rooms that may name a library; every library that lib/ uses is here. */
 const LIBRARIES: Record<string, string[]> = {
@@ -298,7 +301,7 @@ describe('the source keeps its laws', () => {
   test('docs/contributing/architecture.md lists the rooms in this order', () => {
     const page = readFileSync(join(ROOT, 'docs/contributing/architecture.md'), 'utf8')
     const listed = [...page.matchAll(/^\| `([a-z0-9]+)\/` \|/gm)].map((found) => found[1]!)
-    expect(listed).toEqual([...ORDER.filter((room) => !room.endsWith('.ts')), 'python'])
+    expect(listed.filter((room) => room !== 'python')).toEqual(ORDER.filter((room) => !room.endsWith('.ts')))
   })
   test('only the entry points are loose files of lib/', () => {
     expect(lib.map(({ path }) => roomOf(path)).filter((room) => room.includes('.')).sort())

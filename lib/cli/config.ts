@@ -34,7 +34,7 @@ export const configCommand = (exit: Exit): Command => bare('config')
     .addHelpText('after', `
 For API keys and other credentials, only the location is shown; the value is never read. Invalid values in a
 configuration file are ignored and reported on stderr, and the exit status is then 2. File locations, formats
-and setting names are described in docs/reference/configuration.md.
+and setting names are described in the manual, under Configuration.
 
 Example:
   rankzero config show --origin`)

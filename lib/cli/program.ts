@@ -48,7 +48,7 @@ export async function runProgram(argv: readonly string[], commands: readonly Sub
     .helpCommand(false)
     .addHelpText('after', `
 RUN is a run ID, a unique prefix or suffix of one, a run key, a name, a run directory, or "latest" (the most
-recently started run). Exit statuses are listed in docs/reference/errors.md.
+recently started run). The exit status is 0 on success, 2 for wrong usage, and for run that of its command.
 
 Example:
   rankzero run -- torchrun --nproc-per-node 4 train.py

@@ -57,7 +57,7 @@ Several runs:
 Shutdown:
   After COMMAND exits, rankzero waits up to --exit-timeout (${EXIT_TIMEOUT_MS / 1000} s; 0 disables the wait)
   for all runs to end. Undelivered data is kept and reported on stderr. Other timeouts are listed in
-  docs/reference/bounds.md. SIGINT and SIGTERM are forwarded as SIGTERM to the launcher or the srun
+  the manual, under Timeouts. SIGINT and SIGTERM are forwarded as SIGTERM to the launcher or the srun
   step, unless a terminal or an outer launcher has already sent them to every process.
 
 Exit status:

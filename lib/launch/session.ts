@@ -1,7 +1,8 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /** The launcher's side of a session. The supervisor does the work, in a subprocess (launcher-workers.ts). */
+import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
-import type { Socket } from 'node:net'
+import { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { messageOf, RankzeroError } from '../base/errors.ts'
 import { refuseWindows } from '../base/platform.ts'
@@ -89,7 +90,9 @@ export async function openSession(options: SessionOptions = {}): Promise<Session
       attempt = await supervisor.ask({ ...world, type: 'restart' })
     },
     end,
-    [Symbol.asyncDispose]: async () => void (await end()),
+    [Symbol.asyncDispose]: async () => {
+      await end()
+    },
   }
 }
 
@@ -127,7 +130,8 @@ function startSupervisor(): Supervisor {
   const child = spawn(program, [...args, 'session'], { stdio: ['pipe', 'pipe', 'inherit'], detached: true })
   let [failure, due] = ['has exited', 0]
   child.on('error', (error) => (failure = `cannot be started: ${messageOf(error)}`)).unref()
-  const [requests, replies] = [child.stdin as Socket, child.stdout as Socket]
+  const { stdin: requests, stdout: replies } = child
+  assert(requests instanceof Socket && replies instanceof Socket)
   requests.on('error', () => {}).unref()
   const lines = createInterface(replies)[Symbol.asyncIterator]()
   const tell: Supervisor['tell'] = (request) => void requests.write(`${JSON.stringify(request)}\n`)

@@ -45,18 +45,22 @@ const ELSEWHERE: Record<string, [starts: string[], link: string]> = {
       'Nodes and data:',
       'Backends:',
       'Comet:',
+      'Launchers:',
       'Several runs:',
       'Shutdown:',
       'Exit status:',
     ],
-    '[Settings](settings.md) describes each option. See also [signals](ranks.md#signals), ' +
+    '[Settings](settings.md) describes each option. See also [launchers](../guide/launchers.md), ' +
+      '[signals](ranks.md#signals), ' +
       '[timeouts](bounds.md) and\n[several runs in one job](guarantees.md#8-every-program-finds-its-run).',
   ],
+  ui: [['The links contain'], 'See [access tokens](../guide/sharing.md).'],
+  import: [['Runs keep their', 'A truncated'], 'See [Importing](../guide/importing.md).'],
   runs: [['Filters ('], 'See the [syntax of filters](filters.md).'],
   status: [['States that need'], 'See the [run states](endings.md#states).'],
   export: [
-    ['Row columns:', 'Point columns:', 'In CSV,'],
-    'See the [columns and formats](rows.md#row-fields).',
+    ['Row columns:', 'Point columns:', 'In CSV,', 'With --with-x:'],
+    'See the [columns and formats](rows.md#row-fields), and [x values](../guide/axes.md#read-the-x-values).',
   ],
   artifacts: [['Commands:'], ''],
   'artifacts gc': [['The first rule'], 'See the [retention rules](artifacts.md#retention).'],
@@ -78,6 +82,8 @@ function sectionOf({ path, text }: Help, shared: ReadonlyMap<string, string>): s
     .filter((one) => !starts.some((start) => one.startsWith(start)))
     .map((one) => one.replace(ENTRY, (entry) => (shared.has(flat(entry)) ? '' : entry)).trimEnd())
     .filter((one) => !/^\w+:$/.test(one))
+    // The guides have examples of every command.
+    .filter((one) => !/^Examples?:/.test(one))
     .join('\n\n')
   const omitted = (text.match(ENTRY) ?? [])
     .filter((entry) => !shown.includes(entry.trimEnd()))
@@ -104,7 +110,8 @@ export function cliPage(all: readonly Help[]): string {
     '<!-- Generated from --help. Update with `npx vitest run test/reference -u`. -->',
     names.map((name) => `[${name}](#rankzero-${name})`).join(' · '),
     '`rankzero --version` prints the version, and [Errors](errors.md) lists the exit statuses. Every ' +
-      'command has `--help`, and all\nthat use [runs](ranks.md#naming-a-run) have `--dir` and `--config`. ' +
+      'command has `--help` with examples, and all\n' +
+      'that use [runs](ranks.md#naming-a-run) have `--dir` and `--config`. ' +
       'Where a command does not describe one of these, it means:',
     [...shared].map(([entry, name]) => `- \`${name}\`:${entry.slice(name.length)}`).join('\n'),
     ...commands.flatMap((help) => sectionOf(help, shared)),

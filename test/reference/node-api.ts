@@ -166,6 +166,9 @@ function blocksOf({ name, doc, signature, members }: Entry, owner = ''): string[
   const elsewhere = FIELDS_ELSEWHERE[name]
   if (elsewhere !== undefined)
     return [`### \`${name}\``, `${markdownOf(doc)} See [its fields](${elsewhere}).`]
+  // The heading has the name of an alias already.
+  if (signature.startsWith('type ') && !signature.includes('\n'))
+    return [`### \`${name}\``, `\`${signature.replace(/^type \w+ = /, '')}\`: ${markdownOf(doc)}`]
   const methods = members.filter(({ params }) => params !== null)
   const shared = methods.filter((method) => AS_IN_PYTHON[name]?.split(' ').includes(method.name))
   const links = shared.map((method) => linkToPython(method, name))
@@ -222,11 +225,7 @@ export function nodeApiPage(): string {
   const sections = ENTRY_POINTS.flatMap(({ module, path, first, example }) => {
     const order = ({ name }: Entry): number => (first.includes(name) ? first.indexOf(name) : first.length)
     const entries = exportsOf(path).sort((a, b) => order(a) - order(b) || a.name.localeCompare(b.name, 'en'))
-    const blocks = entries.flatMap((entry) =>
-      shown.has(entry.name)
-        ? [`### \`${entry.name}\``, 'The same as in `rankzero`, above.']
-        : blocksOf(entry),
-    )
+    const blocks = entries.flatMap((entry) => (shown.has(entry.name) ? [] : blocksOf(entry)))
     for (const { name } of entries) shown.add(name)
     return [`## \`${module}\``, `\`\`\`js\n${example}\n\`\`\``, ...blocks]
   })

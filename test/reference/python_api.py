@@ -128,6 +128,23 @@ def properties_of(node):
     return {one.name: " ".join(parse_docstring(one, one.name)[0].split()) for one in members}
 
 
+first_described = {}
+
+
+def argument_lines(title, params, described):
+    """An argument that an earlier function describes in the same words links to that function."""
+    repeated = {}
+    for name, kind, _ in params:
+        line = f"- `{name}`{shown_type(kind)}: {described[name]}"
+        first = first_described.setdefault(line, title)
+        if first == title:
+            yield line
+        else:
+            repeated.setdefault(first, []).append(f"`{name}`")
+    for first, names in repeated.items():
+        yield f"- {', '.join(names)}: As in [`{first}`](#{first.lower().replace('.', '')})."
+
+
 def render(heading, title, node, function=None):
     """Yields the paragraphs for `node`. `function` provides the signature, if it has one."""
     description, sections = parse_docstring(node, title)
@@ -142,7 +159,7 @@ def render(heading, title, node, function=None):
     described = entries(sections.get("Args", ""))
     assert list(described) == [name for name, _, _ in params], f"Args of {title} differ from its signature"
     if params:
-        yield "\n".join(f"- `{name}`{shown_type(kind)}: {described[name]}" for name, kind, _ in params)
+        yield "\n".join(argument_lines(title, params, described))
     if details:
         yield details
     attributes = {**entries(sections.get("Attributes", "")), **({} if function else properties_of(node))}

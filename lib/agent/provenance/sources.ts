@@ -13,8 +13,8 @@ const OUTSIDE = '_outside'
 const SLACK_MS = 200
 
 /** One line per file, which is `/` if the file is gone. */
-const RESOLVE =
-  `${BOUNDED}for file; do shift; [ -e "$file" ] || file=/; set -- "$@" "$file"; done;` + ' $run realpath "$@"'
+const EXISTING = 'for file; do shift; [ -e "$file" ] || file=/; set -- "$@" "$file"; done;'
+const RESOLVE = `${BOUNDED}${EXISTING} $run realpath "$@"`
 const ROOT = `${BOUNDED}${GIT}g rev-parse --show-toplevel`
 const TRACKED = `${BOUNDED}${GIT}shift; g --literal-pathspecs ls-files -z --recurse-submodules -- "$@"`
 const NEWER =

@@ -123,7 +123,7 @@ def show(
 
     Args:
         run: The run to open: the result of `init()` or `read()`, or anything that `read()` accepts. Defaults
-            to the workspace with all runs.
+            to the workspace.
         dir: The parent of the run directories. Defaults to `RANKZERO_DIR`, or else `./rankzero`.
         height: The height of the frame in pixels.
         proxy: The base URL of a Jupyter server that has jupyter-server-proxy, usually `"/"`. The frame then
