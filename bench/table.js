@@ -100,13 +100,8 @@ export function resultsTable(template, results) {
     .flatMap((result) => result.rows.filter((row) => !shown.has(row) && budgetOf(result, row)?.isMissed))
     .map(({ trial, measure, peer }) => `${trial} {${measure}@${peer}}`)
   assert(omitted.length === 0, `add these missed budgets to table.txt: ${omitted.join(', ')}`)
-  return [
-    sourcesOf(results),
-    '',
-    '| Measure | rankzero | Peers | Trial |',
-    '|---|---|---|---|',
-    ...lines,
-  ].join('\n')
+  const head = ['| Measure | rankzero | Peers | Trial |', '|---|---|---|---|']
+  return [...head, ...lines, '', sourcesOf(results)].join('\n')
 }
 
 export function withResults(readme) {

@@ -4,7 +4,9 @@ import { init } from '../../dist/index.js'
 import { read } from '../../dist/read.js'
 import { report } from '../kit.js'
 
-const [SHORT, LONG, PROBES] = [2000, 200_000, 40]
+const [SHORT, LONG] = [2000, 200_000]
+/** With a batch and a note each, these steps fill one block (TAIL_BLOCK_ENTRIES). */
+const PROBES = 64
 const NAMES = Array.from({ length: 10 }, (_, at) => `m${at}`)
 
 const run = init({ project: 'bench' })
@@ -30,9 +32,11 @@ async function probeAfter(history) {
     if (step % 500 === 0) await sleep(10)
   }
   await catchUp()
-  // The follower finishes its work on the burst with the next step.
-  log()
-  await catchUp()
+  // A follower reads the last block of the ledger again, which must not hold the burst's large batches.
+  for (let step = 0; step < PROBES; step++) {
+    log()
+    await catchUp()
+  }
   const [before, waits] = [process.cpuUsage(), []]
   while (waits.length < PROBES) {
     await sleep(Math.random() * 250)

@@ -15,6 +15,7 @@ import { historyOf } from '../../lib/query/history.ts'
 import { openToRead } from '../../lib/query/index.ts'
 import { rows } from '../../lib/query/tables/export-rows.ts'
 import { scratch } from '../journal/helpers.ts'
+import { envOf, PYTHON } from '../python/kit.ts'
 import { overviewOf } from '../query/overview-kit.ts'
 import { CLI, Place, TRAINER } from '../scenario/harness.ts'
 
@@ -97,4 +98,23 @@ test('a job starts three processes, and syncs a network disk by the second, not 
   expect(started.sort()).toEqual(['agent', 'aggregator', 'run'])
   // A slower machine gets a larger allowance. The start and the end take about 100 calls.
   expect(calls.match(/ f(data)?sync\(/g)!.length).toBeLessThanOrEqual(130 + (5 * ms) / 1000)
+})
+
+test('30 instant trials start at most 6 daemons, and a loop over their runs one reader', async () => {
+  const place = new Place({ RANKZERO_EXIT_TIMEOUT: '60' })
+  onTestFinished(() => place.dispose())
+  const trace = join(place.root, 'trace')
+  const code = `
+import rankzero
+for trial in range(30):
+    with rankzero.init(config={"trial": trial}) as run: run.log({"loss": trial})
+print(sum(run.rows("loss")["value"][0] == run.params["trial"] for run in rankzero.runs()))`
+  const strace = ['/usr/bin/strace', '-f', '--seccomp-bpf', '-s999', '-o', trace, '-e', 'trace=execve']
+  const { stdout, stderr } = await place.run([...strace, PYTHON, '-c', code], envOf(place))
+  expect(stdout, stderr).toBe('30\n')
+  const started = (names: string): number =>
+    readFileSync(trace, 'utf8').match(new RegExp(`execve\\("[^"]*/node", .*?main\\.js", "(${names})"`, 'g'))!
+      .length
+  expect(started('agent|aggregator')).toBeLessThanOrEqual(6)
+  expect(started('columns')).toBe(1)
 })

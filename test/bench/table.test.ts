@@ -58,7 +58,7 @@ test('a trial of another commit is named', () => {
   const results = ['old', 'new', 'new'].map(
     (commit, i) => [`t${i}`, resultOf({}, undefined, commit)] as const,
   )
-  expect(resultsTable('', new Map(results))).toMatch(/^Measured .* commit new.*\n`t0`: .* commit old/)
+  expect(resultsTable('', new Map(results))).toMatch(/^Measured .* commit new.*\n`t0`: .* commit old/m)
 })
 
 test('the README has the published results', () => {

@@ -90,6 +90,16 @@ print([(step, json.loads(values)["loss"]) for step, values in rows])`
   expect(ok(await place.run([PYTHON, '-c', query])).stdout).toBe('[(0, 0.5), (1, 0.5), (2, 0.5), (3, 0.5)]\n')
 })
 
+it("the README's TypeScript compiles and runs", async () => {
+  const programs = blocksOf('README.md').filter(({ language }) => ['py', 'ts'].includes(language))
+  for (const { text } of programs) script(place, text, FILE_NAME.exec(text)![1])
+  for (const [name, count] of Object.entries({ train: 1, launch: 2 })) {
+    await compile(`${name}.mts`)
+    await node(`${name}.mjs`)
+    expect(place.rows().at(-1)).toMatchObject({ step: 999, count })
+  }
+})
+
 it('the programs of the guide work', async () => {
   for (const { text } of blocksOf('docs/guide/launcher-api.md').filter(
     ({ language }) => language !== 'text',

@@ -22,3 +22,18 @@ it(`the fast and the general path of log() write the same records (seed ${SEED})
   expect(general.stdout).toMatch(/^\{'a.* 0\n$/)
   expect(recordsOf('False')).toEqual(general)
 })
+
+it('a repeated call with CPU scalars makes as many Python calls for 100 values as for 2', () => {
+  const code = `
+import sys, numpy, rankzero, torch
+run = rankzero.init()
+def calls(count):
+    values, seen = {"a": {str(at): (torch.tensor, numpy.float32)[at % 2](1) for at in range(count)}}, []
+    for profile in None, lambda frame, event, _: seen.append(event):
+        sys.setprofile(profile)
+        run.log(values), run.log(values["a"])
+    sys.setprofile(None)
+    return seen.count("call")
+print(min(calls(100) for _ in range(3)) - min(calls(2) for _ in range(3)))`
+  expect(leave(code, {}, VENV_PYTHON).stdout).toBe('0\n')
+})
