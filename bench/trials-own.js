@@ -92,7 +92,7 @@ export const OWN_TRIALS = [
   ...Object.entries(EVERYDAY).map(([name, [title, measures]]) => (
     own({ name, title, measures, script: 'everyday.js', args: [name], needs: 'venv' }))),
   own({
-    name: 'follow', title: 'from log() to follow(), after 2,000 and 200,000 steps', script: 'follow.js',
+    name: 'follow', title: 'from log() to follow(), after 100,000 and 1,000,000 steps', script: 'follow.js',
     measures: { 'worst': lower('ms', '≤ 1000'), 'CPU per step': lower('ms'), 'growth': lower('×', '≤ 1.3') },
   }),
   ...SCALES.map(scaleTrial),

@@ -1,12 +1,17 @@
-// From log() to the event of follow(), and this process's CPU per step, behind a short and a long history.
+// From log() to the event of `export --follow`, and that command's CPU per step, in a short and a long run.
+import { spawn } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { init } from '../../dist/index.js'
 import { read } from '../../dist/read.js'
-import { report } from '../kit.js'
+import { CLI, report } from '../kit.js'
 
-const [SHORT, LONG] = [2000, 200_000]
-/** With a batch and a note each, these steps fill one block (TAIL_BLOCK_ENTRIES). */
+/** Both have derived files, which add a constant cost. */
+const [SHORT, LONG] = [100_000, 1_000_000]
+/** With a batch and a note each, these steps fill one block of the ledger (TAIL_BLOCK_ENTRIES). */
 const PROBES = 64
+const TICK_MS = 10
 const NAMES = Array.from({ length: 10 }, (_, at) => `m${at}`)
 
 const run = init({ project: 'bench' })
@@ -14,42 +19,50 @@ let steps = 0
 function log() {
   run.log(Object.fromEntries(NAMES.map((name) => [name, Math.random()])), { step: steps++ })
 }
-log()
-while (run.id === null) await sleep(10)
-const events = read(run.id).follow({ metrics: NAMES[0] })
 
-async function catchUp() {
-  for (;;) {
-    const { done, value } = await events.next()
-    if (done) throw new Error(`the follower ended before step ${steps - 1}`)
-    if (value.row?.step === steps - 1) return
-  }
-}
-
-async function probeAfter(history) {
-  for (let step = steps; step < history; step++) {
+/** Logs up to a step, and returns the cursor there. */
+async function cursorAt(end) {
+  for (let step = steps; step < end; step++) {
     log()
     if (step % 500 === 0) await sleep(10)
   }
-  await catchUp()
-  // A follower reads the last block of the ledger again, which must not hold the burst's large batches.
-  for (let step = 0; step < PROBES; step++) {
-    log()
-    await catchUp()
+  for await (const { row, cursor } of read(await run.waitForId()).follow({ metrics: NAMES[0] })) {
+    if (row?.step === end - 1) return cursor
   }
-  const [before, waits] = [process.cpuUsage(), []]
+  throw new Error(`the run ended before step ${end}`)
+}
+
+function cpuMs(pid) {
+  const [user, system] = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1].split(' ').slice(11)
+  return TICK_MS * (Number(user) + Number(system))
+}
+
+async function latencies(lines) {
+  const waits = []
   while (waits.length < PROBES) {
     await sleep(Math.random() * 250)
     const logged = performance.now()
     log()
-    await catchUp()
+    const { row } = JSON.parse((await lines.next()).value)
+    if (row.step !== steps - 1) throw new Error(`got step ${row.step} instead of ${steps - 1}`)
     waits.push(performance.now() - logged)
   }
-  const { user, system } = process.cpuUsage(before)
-  return { worst: Math.max(...waits), ms: (user + system) / 1000 / PROBES }
+  return waits
+}
+
+async function probeAfter(history) {
+  const flags = ['--follow', '--metric', NAMES[0], '--cursor', await cursorAt(history)]
+  const follower = spawn(process.execPath, [CLI, 'export', run.id, ...flags])
+  const lines = createInterface(follower.stdout)[Symbol.asyncIterator]()
+  // A follower reads the last block again, which at first holds the burst's large batches.
+  await latencies(lines)
+  const before = cpuMs(follower.pid)
+  const worst = Math.max(...(await latencies(lines)))
+  const ms = (cpuMs(follower.pid) - before) / PROBES
+  follower.kill()
+  return { worst, ms }
 }
 
 const [short, long] = [await probeAfter(SHORT), await probeAfter(LONG)]
-await events.return()
 await run.end()
 report({ worst: Math.max(short.worst, long.worst), 'CPU per step': long.ms, growth: long.ms / short.ms })

@@ -161,7 +161,8 @@ export class Collector {
     // Asking an archived process would unpack it.
     const total = member.archive === null ? member.unpack().records.get(shape) ?? 0 : 0
     const guess = Math.min(Math.max(Math.min(total, FIRST_SIZE), count), Math.ceil(this.to - this.from))
-    const size = Math.ceil(this.share * total) || Math.max(1, guess)
+    const size = Math.ceil(Math.min(this.share * total, Math.max(1, this.to - this.from)))
+      || Math.max(1, guess)
     const column = (): Float64Array => new Float64Array(size)
     records = {
       member, life: this.lives[member.index]!, shape, n: 0, steps: column(), seqs: column(), times: column(),
