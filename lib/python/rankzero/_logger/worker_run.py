@@ -409,6 +409,8 @@ class WorkerRun(Run, RunState):
                 # Looking up a step in the ledger takes a process, so it waits until a call needs it.
                 if self._omits_steps or self._unplaced.step is not None:
                     self._place()
+                else:
+                    self._known = {}  # The fast paths would skip `_settle`. The next call restores them.
             return self._recorder.payload(Kind.resume, {"state": str(state)})
 
         if state is not None and is_own:
