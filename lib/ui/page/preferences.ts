@@ -86,14 +86,14 @@ export function ownLayout(): Layout {
   const entries = Object.entries(own)
   const earlier = entries.filter(([key]) => !key.startsWith(PROJECT_PREFIX))
   const ofProject = entries.flatMap(([key, value]) =>
-    key.startsWith(prefix) ? [[key.slice(prefix.length), value] as const] : [],
+    prefix !== '' && key.startsWith(prefix) ? [[key.slice(prefix.length), value] as const] : [],
   )
   return shareable(Object.fromEntries([...earlier, ...ofProject]))
 }
 
-/** Makes the layout of a project the viewer's own. '' stands for all projects. */
-export function selectLayout(project: string): void {
-  const next = `${PROJECT_PREFIX}${JSON.stringify(project)}:`
+/** Switches to a project's layout. '' is that of all projects, and null the one that each starts from. */
+export function selectLayout(project: string | null): void {
+  const next = project === null ? '' : `${PROJECT_PREFIX}${JSON.stringify(project)}:`
   if (next === prefix) return
   prefix = next
   showTemporary(temporary.peek())

@@ -28,7 +28,8 @@ const settings = preference('settings', settingsOf(USUAL))
 let first: FirstProject = { project: '', isOnlyOne: true }
 
 /** With one project, "All projects" is that project, so that its workspace stays when a second appears. */
-const enter = ({ project }: View): void => selectLayout(project || (first.isOnlyOne ? first.project : ''))
+const enter = ({ project }: View): void =>
+  selectLayout(project || (first.isOnlyOne ? first.project || null : ''))
 
 function withOwnSettings(place: View): View {
   enter(place)
