@@ -28,7 +28,7 @@ beforeAll(async () => {
   expect(done.code, done.stderr).toBe(0)
 })
 
-it('runs fits the terminal, with declared metrics and the names and settings that differ', async () => {
+it('runs fits the terminal, with declared metrics and the settings that differ', async () => {
   for (const columns of [30, 60, 80, 200]) {
     const { stdout } = await place.run(['runs'], { COLUMNS: String(columns) })
     for (const line of stdout.split('\n')) expect(line.length).toBeLessThanOrEqual(columns)
@@ -36,8 +36,8 @@ it('runs fits the terminal, with declared metrics and the names and settings tha
   const lines = (await place.run(['runs'], { COLUMNS: '80' })).stdout.split('\n')
   const [head, first, second] = lines.map((line) => line.split(/ {2,}/))
   expect(head!.slice(0, 5)).toEqual(['run', 'state', 'name', 'val/acc (best)', 'lr'])
-  expect(first!.slice(1, 5)).toEqual(['finished', 'lion lr=1e-3', '0.1', '0.001'])
-  expect(second!.slice(1, 5)).toEqual(['finished', 'adamw lr=3e-3', '0.3', '0.003'])
+  expect(first!.slice(1, 5)).toEqual(['finished', 'lr=1e-3', '0.1', '0.001'])
+  expect(second!.slice(1, 5)).toEqual(['finished', 'lr=3e-3', '0.3', '0.003'])
   expect(lines[3]).toMatch(/^\d+ more columns would not fit/)
   expect((await place.run(['status', first![0]!])).stdout).toContain('edu-lion')
 })

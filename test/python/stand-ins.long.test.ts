@@ -16,8 +16,8 @@ assert experiment.log_image([[0, 1], [1, 0]], name="picture")["imageId"]
 matrix = experiment.create_confusion_matrix([0, 1, 1], [0, 1, 0], labels=["a", "b"])
 experiment.log_confusion_matrix(matrix=matrix)
 data = Artifact("digits"); data.add(__file__, "train.py"); experiment.log_artifact(data)
-for _ in range(3): comet_ml.integration.pytorch.watch(None)
-comet_ml.Optimizer().get_experiments()
+for _ in range(3): comet_ml.ui.display(None)
+comet_ml.bootstrap.start()
 experiment.log_metric("loss", 1.5, step=3)
 `
 const SEEDS = `
@@ -50,7 +50,7 @@ it('comet_ml: all that scripts import, and one line for what is missing', async 
     const done = await place.run(['run', '--', PYTHON, script(place, COMET)], envOf(place))
     expect(done.code, done.stderr).toBe(0)
     expect(done.stderr.match(/comet: \w+: it is not supported/g)).toEqual(
-      ['comet: integration: it is not supported', 'comet: Optimizer: it is not supported'])
+      ['comet: ui: it is not supported', 'comet: bootstrap: it is not supported'])
     const { name, tags, assets, counts } = place.status()
     expect([name, tags]).toEqual(['n', ['t']])
     expect(assets!.newest.map((one) => one.name).sort()).toEqual(['picture'])
