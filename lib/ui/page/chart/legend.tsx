@@ -3,7 +3,7 @@ import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { endsBefore } from '../../../reader/core-compare.ts'
 import { goalOf } from '../../model/core-best.ts'
-import { newestPlace, type Curve } from '../curves.ts'
+import { type Curve, hasExactSteps, newestPlace } from '../curves.ts'
 import { EndMark } from '../end-mark.tsx'
 import { Icon } from '../icon.tsx'
 import type { Scene } from '../plot.ts'
@@ -37,7 +37,8 @@ export function Last(props: { curve: Curve | undefined; metric: string; isMain?:
 /** With its step, if it ends early. */
 export function LastOfRun({ line, lines }: { line: Line; lines: readonly Line[] }): JSX.Element {
   const { step } = lastOf(line.curves[0])
-  const isEarly = lines.some(({ curves }) => endsBefore(step, lastOf(curves[0]).step))
+  const isEarly =
+    hasExactSteps(line.metric) && lines.some(({ curves }) => endsBefore(step, lastOf(curves[0]).step))
   return (
     <>
       <Last curve={line.curves[0]} metric={line.metric} />

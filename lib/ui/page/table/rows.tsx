@@ -14,7 +14,7 @@ import { EndMark } from '../end-mark.tsx'
 import { Icon } from '../icon.tsx'
 import { RunActions } from '../run-actions.tsx'
 import { colourOfRun } from '../run-colours.ts'
-import { highlighting, nameOf, RunName, spokenNameOf } from '../run-name.tsx'
+import { highlighting, labelOfRun, nameOf, RunName, spokenNameOf } from '../run-name.tsx'
 import { baselineRun, filteredRuns, go, toggleBaseline, view } from '../store.ts'
 import { count, dateTime, formatDuration, formatValue, since } from '../words.ts'
 import {
@@ -225,7 +225,13 @@ export function RunRow({ run, index, isCurrent }: RowProps & { run: RunLine }): 
           >
             <RunName run={run} />
           </a>
-          <small class="spacer">{isBaseline ? 'baseline' : run.archived ? 'archived' : id.slice(-6)}</small>
+          <small class="spacer">
+            {isBaseline
+              ? 'baseline'
+              : run.archived
+                ? 'archived'
+                : labelOfRun(id) !== id.slice(-6) && id.slice(-6)}
+          </small>
           <button
             type="button"
             class="icon flag"
