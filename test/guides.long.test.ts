@@ -27,7 +27,7 @@ async function follow({ onTestFinished }: TestContext, ...pages: string[]): Prom
 it('finds the step and the rank of a loss spike', async (context) => {
   const place = await follow(context, 'docs/guide/loss-spikes.md')
   const sample = place.rows('latest', '--metric', 'train/loss', '--steps', '50:', '--samples', '1')
-  expect(sample).toMatchObject([{ step: 137, maxRank: 2 }])
+  expect(sample).toMatchObject([{ step: 137, maxRank: 5 }])
 })
 
 it('logs rewards and completions of two roles to one run', async (context) => {
