@@ -93,7 +93,7 @@ function link(dir: string, moved: string, now: number): Repair {
   if (existsSync(from)) renameSync(from, join(moved, `.written-after-move-${now}`))
   rmSync(from, { force: true })
   symlinkSync(to, from)
-  const remedy = `The job goes on through the link ${from}; remove it after the job has ended`
+  const remedy = `The job continues through the link ${from}; remove it after the job has ended`
   return { line: `the run directory was moved to ${moved}. ${remedy}`, mustLeave: false }
 }
 

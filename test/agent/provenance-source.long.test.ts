@@ -170,7 +170,7 @@ describe('a repository', () => {
     ['echo "*.py" >.gitignore', undefined],
     ['echo local.py >.gitignore; mv my/local.py ../far.py; ln -s ../../far.py my/local.py', 'ignored by git'],
     ['git init -q my; echo local.py >my/.gitignore', 'ignored by git'],
-    ['git init -q my; chown -R 4242 my', 'git cannot tell whether it is ignored'],
+    ['git init -q my; chown -R 4242 my', 'git cannot check whether it is ignored'],
     ['chmod 600 my/local.py', 'readable only by its owner'],
     ['chmod 600 my/local.py; rm -rf .git', 'readable only by its owner'],
     ['chmod 600 my/local.py main.py', undefined],

@@ -74,7 +74,7 @@ async function privacyOf(
   return (file) => {
     if (script.includes(file)) return null
     if (ownerOnly === null) return 'unreadable'
-    if (ignored.get(file) === false) return 'git cannot tell whether it is ignored'
+    if (ignored.get(file) === false) return 'git cannot check whether it is ignored'
     if (ignored.has(file) && ignored.get(script.at(-1) ?? '') !== true) return 'ignored by git'
     const isPrivate = ownerOnly.includes(file) && !script.some((one) => ownerOnly.includes(one))
     return isPrivate ? 'readable only by its owner' : null
