@@ -82,8 +82,7 @@ it.each(Object.keys(PROJECTS) as Scenario[])(
       const card = page.locator('.chart[aria-busy="false"]').first()
       const [plot, whole] = [await card.locator('.u-over').boundingBox(), await card.boundingBox()]
       expect(plot!.height / whole!.height).toBeGreaterThanOrEqual(0.6)
-      // Its metric has a name of 90 characters.
-      expect((await cutLabels(page)).filter((text) => !text.startsWith('m </script>'))).toEqual([])
+      expect(await cutLabels(page)).toEqual([])
       await expectAccessible(page)
       await page.getByRole('link', { name: 'Runs', exact: true }).click()
       const cell = await page.locator('td[data-metric]').first().boundingBox()
