@@ -14,7 +14,7 @@ import {
   linkOfView, linkTo, linkToSaved, type ListHints, runsOfView, type RunSource, savedPage, serve,
 } from '../ui/index.ts'
 import { UI_DOWNLOAD_MS } from '../ui/limits.ts'
-import { command, dirOf, type Shared } from './define.ts'
+import { command, dirOf, repeated, type Shared } from './define.ts'
 import { announce, linkOf } from './ui-links.ts'
 import { TableViewer } from './ui-viewer.ts'
 import { statusPath } from '../ledger/run-paths.ts'
@@ -39,8 +39,6 @@ interface Flags extends Shared {
   mediaLimit: string
 }
 
-const more = (name: string, names: string[] = []): string[] => [...names, name]
-
 export const uiCommand = (): Command =>
   command('ui')
     .summary('Serve a live dashboard of runs and their charts')
@@ -54,7 +52,7 @@ export const uiCommand = (): Command =>
     .option('--read-only', 'Refuse all changes to runs and saved views, and print only the read token')
     .option('--base-path <PATH>', 'Also serve under this path of a reverse proxy; {port} is the port', '/')
     .option('--notebook', 'Serve a read-only frame for rankzero.show() until stdin closes')
-    .option('--allow-host <NAME>', 'With --no-token, also accept this host name; repeatable', more)
+    .option('--allow-host <NAME>', 'With --no-token, also accept this host name; repeatable', repeated)
     .option('--save <FILE>', 'Save the dashboard and its data as a standalone HTML file; - for stdout')
     .option('--view <NAME>', 'Open this saved view, or with --save make it the report')
     .option('--media-limit <MB>', 'With --save, embed at most this much media', String(SAVED_MEDIA_MB))

@@ -14,7 +14,7 @@ export const isSeed = (name: string): boolean =>
   /(^|[^a-z])(seed|random_?state)$/i.test(name) || /[a-z]Seed$/.test(name)
 
 /** Settings such as `output_dir` and `run_name` differ between repeats but do not affect training. */
-export const isRunLabel = (name: string): boolean =>
+const isRunLabel = (name: string): boolean =>
   /(^|[^a-z])((out|output|log|logging|save|run|work|ckpt|checkpoint)_?dir|(run|exp)_?(name|id))$/i.test(name)
 
 const idOf = ({ id, run }: Named): string => id ?? run

@@ -8,7 +8,7 @@ import { plural } from '../../base/terminal.ts'
 import { ASSET_SEND_MS, GC_GRACE_MS, ARTIFACTS_SHOWN_MAX } from '../../artifact/limits.ts'
 import { printableAll } from '../../base/printable.ts'
 import { readStatus } from '../../ledger/run-directory.ts'
-import { command, dirOf } from '../define.ts'
+import { command, dirOf, repeated } from '../define.ts'
 import { findRun, type FoundRun } from '../../reader/find-run.ts'
 import { commandSources } from '../options/sources.ts'
 import { ruleFor } from '../../artifact/core-retention.ts'
@@ -38,7 +38,6 @@ interface Flags extends RemoteFlags {
 
 const sum = (sizes: ReadonlyMap<string, number>): number =>
   [...sizes.values()].reduce((all, one) => all + one, 0)
-const more = (one: string, all: string[] = []): string[] => [...all, one]
 const HOUR_MS = 3_600_000
 
 export const gcCommand = (): Command => command('gc')
@@ -46,12 +45,12 @@ export const gcCommand = (): Command => command('gc')
   .description('Remove versions that no retention rule keeps. A later gc deletes files that have been '
     + 'unreferenced for a day.')
   .option('--dry-run', 'Show what would be removed, why the rest is kept and how much space would be freed')
-  .option('--keep <RULE>', 'Apply this retention rule instead of the keep setting (repeatable)', more)
+  .option('--keep <RULE>', 'Apply this retention rule instead of the keep setting (repeatable)', repeated)
   .option('--project <P>',
     'Apply the rules to this project only (default: the project setting, otherwise all)')
   .option('--undelivered', 'Allow removing versions that a backend has not received yet')
   .option('--grace <H>', `Keep unreferenced files for this many hours (default: ${GC_GRACE_MS / HOUR_MS})`)
-  .option('--assets-of <RUN>', 'Also remove the assets of this finished run (repeatable)', more)
+  .option('--assets-of <RUN>', 'Also remove the assets of this finished run (repeatable)', repeated)
   .option('--strays', 'Also remove files that belong to no version or run in this directory')
   .option(...REMOTE_OPTION)
   .option('--json', 'Print one JSON object: versions, frees, freed, waiting, strays')

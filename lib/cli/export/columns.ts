@@ -5,9 +5,9 @@ import { say } from '../../base/terminal.ts'
 import type { Ledger } from '../../ledger/index.ts'
 import type { Table } from '../../query/tables/core-table.ts'
 import { stepsOfFlags } from '../../query/tables/step-options.ts'
-import { globToRegExp } from '../../record/index.ts'
+import { anyGlob } from '../../record/index.ts'
 import { printable } from '../../base/printable.ts'
-import { command, dirOf, type Exit, type Shared } from '../define.ts'
+import { command, dirOf, type Exit, repeated, type Shared } from '../define.ts'
 import { answerMore } from './columns-loop.ts'
 import { COUNTS, countsFrom } from './counts.ts'
 import { endFrame, jsonFrame, tableFrame } from './frames.ts'
@@ -56,7 +56,7 @@ const readCommand = (): Command => withQueryOptions(command('columns'))
   .description('Write a run in the internal columnar format that rankzero.read() uses.')
   .argument('[RUN]', 'Run ID, key, name, directory, or latest', 'latest')
   .requiredOption('--what <W>', KINDS.join(', '))
-  .option('--metric <GLOB>', 'Include only metrics that match GLOB; repeatable', more)
+  .option('--metric <GLOB>', 'Include only metrics that match GLOB; repeatable', repeated)
   .option('--brief', 'With --what status, give metrics as null if the status file omits some')
   .option('--rank <N>', 'Include only points or texts from rank N')
   .option('--role <NAME>', 'Include only rows, points or texts of this role')
@@ -64,7 +64,7 @@ const readCommand = (): Command => withQueryOptions(command('columns'))
   .option('--steps <A:B>', 'Include only rows or points of steps A to B')
   .option('--samples <N>', 'Include rows or points of at most N steps per metric')
   .option('--with-x', 'Add the columns x and stepMetric to rows or points')
-  .option('--of <RUN>', 'With --what run-rows, a run directory; repeatable', more)
+  .option('--of <RUN>', 'With --what run-rows, a run directory; repeatable', repeated)
   .option('--project <P>', 'With --what use, the project of the calling run')
   .option('--agent <ID>', 'With --what search, who takes the trial')
   .action(async (run: string, flags: Flags) => {
@@ -111,8 +111,6 @@ const readCommand = (): Command => withQueryOptions(command('columns'))
     }
   })
 
-const more = (glob: string, globs: string[] = []): string[] => [...globs, glob]
-
 const labelsIn = (dir: string): (FoundRun & Labels)[] =>
   withLabels(listRuns(dir), dir).map(([found, labels]) => ({ ...found, ...labels }))
 
@@ -151,9 +149,9 @@ async function brief(found: FoundRun): Promise<Uint8Array[]> {
 /** All metrics, also where its status file has no room for them. */
 async function shown(found: FoundRun, globs: readonly string[] = ['*']): Promise<Uint8Array[]> {
   const status = lookWithAssets(found, await new Viewer(found, '*').picture())
-  const wanted = globs.map(globToRegExp)
+  const wanted = anyGlob(globs)
   return jsonFrame({
-    ...status, metrics: status.metrics.filter(({ metric }) => wanted.some((one) => one.test(metric))),
+    ...status, metrics: status.metrics.filter(({ metric }) => wanted.test(metric)),
   })
 }
 

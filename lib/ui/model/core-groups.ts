@@ -1,11 +1,11 @@
 /** Groups of runs and their statistics. Pure. */
 import { flattened } from '../../reader/core-filter-fields.ts'
-import { isRunLabel, isSeed, LABEL_CHARS_MAX, varyingSettings } from '../../reader/core-labels.ts'
+import { isSeed, LABEL_CHARS_MAX, varyingSettings } from '../../reader/core-labels.ts'
 import type { RunLine } from '../types.ts'
 
 export { groupCurve, type GroupCurve, type GroupSeries } from './core-group-curve.ts'
 export { meanAndStd } from './core-statistics.ts'
-export { isRunLabel, isSeed, varyingSettings }
+export { isSeed, varyingSettings }
 
 type Groupable = Pick<RunLine, 'group' | 'params'>
 

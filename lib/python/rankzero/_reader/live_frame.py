@@ -7,8 +7,8 @@ from html import escape
 from typing import Dict, NamedTuple, Optional, Tuple, Union
 from urllib.parse import quote, urlsplit
 
-from ..errors import RankzeroError
 from .frames import command_of, judge
+from .process import start_command
 
 Path = Union[str, "os.PathLike[str]"]
 
@@ -73,17 +73,7 @@ def _start(dir: Optional[Path]) -> Server:
     if dir is not None:
         argv += ["--dir", _absolute(dir)]
     with tempfile.TemporaryFile() as errors:
-        try:
-            # Its own session, because interrupting a cell signals the kernel's whole process group.
-            process = subprocess.Popen(
-                argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, start_new_session=True
-            )
-        except OSError as error:
-            raise RankzeroError(
-                "NOT_EXECUTABLE",
-                "%s cannot be started: %s" % (argv[0], error.strerror),
-                "Set RANKZERO_CLI to the path of the rankzero command.",
-            ) from None
+        process = start_command(argv, errors.fileno())
         assert process.stdout is not None
         link = process.stdout.readline().decode().strip()
         if not link:
