@@ -113,7 +113,7 @@ export function redactions(): Part {
       for (const one of fresh) told.add(one)
       const line =
         `stored ${HIDDEN} in place of what looks like a secret in: ${fresh.join(', ')}. ` +
-        'The script keeps the real value. If it is no secret, see docs/reference/security.md#redaction'
+        'The script keeps the real value. If it is no secret, see "Redaction" in the manual'
       notices.push({ id: `redacted:${fresh.join()}`, line: printable(line) })
     },
   }

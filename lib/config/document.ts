@@ -60,7 +60,7 @@ function objectOf(text: string, { place }: Place, problems: RankzeroError[]): ob
     return readObject(text)
   } catch (error) {
     problems.push(new RankzeroError('CONFIG', `${place}: ${messageOf(error)}`,
-      'write a JSON object of settings such as { "project": "digits" } (docs/reference/configuration.md)'))
+      'write a JSON object of settings such as { "project": "digits" }; rankzero config show lists them'))
     return {}
   }
 }

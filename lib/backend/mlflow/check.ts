@@ -54,7 +54,7 @@ function findingOf(found: Lookup, server: string): Finding | null {
   }
   const { got } = found
   if (!isAnswer(got)) {
-    if (got.stuck !== undefined) return error(got.message, 'see docs/guide/trackers/mlflow-managed.md')
+    if (got.stuck !== undefined) return error(got.message, 'see "Managed MLflow" in the manual')
     return error(`cannot reach ${server}: ${got.message}`, remedyOf(got, SERVER_VARIABLE)
       || `check ${SERVER_VARIABLE}, and HTTPS_PROXY if you use a proxy`)
   }
