@@ -64,10 +64,7 @@ export type { Selection } from './query/tables/selection.ts'
  * `min` and `max`. Missing statistics are null. All fields are described in docs/reference/rows.md.
  */
 export type MergedRow = InNumbers<Row>
-/**
- * One value logged by one rank, with `metric`, `step`, `rank`, `value`, `weight`, `time` (ms since the
- * epoch), `instance`, `attempt` and `role`, and the fields below.
- */
+/** One value logged by one rank. */
 export type LoggedPoint = InNumbers<Omit<Point, 'superseded' | 'rejected' | 'node'>> & {
   /** Whether a later value from the same rank and step replaced this one. */
   superseded: boolean
@@ -367,8 +364,7 @@ export class RunReader {
   }
 
   /**
-   * Selects logged lines in order of arrival. Each has `role`, `rank`, `line`, `time` (ms since the epoch)
-   * and `stream` (`stdout`, `stderr`, or null for `run.text()`).
+   * Selects logged lines in order of arrival.
    * @param options.rank Include only this rank.
    * @param options.role Include only this role.
    */

@@ -62,13 +62,14 @@ const ELSEWHERE: Record<string, [starts: string[], link: string]> = {
     ['Row columns:', 'Point columns:', 'In CSV,', 'With --with-x:'],
     'See the [columns and formats](rows.md#row-fields), and [x values](../guide/axes.md#read-the-x-values).',
   ],
-  artifacts: [['Commands:'], ''],
+  artifacts: [['Commands:', 'Refer to a version'], 'See [Artifacts](../guide/artifacts.md#use-a-version).'],
   'artifacts gc': [['The first rule'], 'See the [retention rules](artifacts.md#retention).'],
   sync: [
     ['sync then builds', 'If the head node'],
     'It also builds [derived files](run-directory.md#derived-files), and completes a run ' +
       '[whose head node is lost](failover.md).',
   ],
+  doctor: [['To see what each'], 'See [rank detection](../guide/launchers.md#rank-detection).'],
   config: [['Commands:'], ''],
   audit: [['Points per rank', 'Points per backend'], 'See the [counts](rows.md#point-accounting).'],
 }
@@ -99,8 +100,8 @@ export function cliPage(all: readonly Help[]): string {
   const entries = commands.flatMap(({ text }) => text.match(ENTRY) ?? [])
   const shared = new Map(
     entries
-      // Its fields differ between commands, so one name would have several meanings.
-      .filter((entry) => nameOf(entry) !== '--json')
+      // Other descriptions of it are short, and one name must have one meaning.
+      .filter((entry) => nameOf(entry) !== '--json' || entry.includes('archived'))
       .filter((entry) => entries.filter((other) => flat(other) === flat(entry)).length >= SHARED_FROM)
       .map((entry) => [flat(entry), nameOf(entry)]),
   )

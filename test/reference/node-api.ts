@@ -108,6 +108,7 @@ function parameterText(text: string, { start, end, body }: Syntax): string {
     .replace(/\s+/g, ' ')
     .replace('( ', '(')
     .replace(', )', ')')
+    .replace(/\{[^{}:]*\}(?=: )/, 'options')
     .replace(/ (=> )?$/, '')
 }
 
@@ -134,32 +135,36 @@ function docBefore(text: string, start: number): string {
 function markdownOf(doc: string): string {
   return doc
     .replace(/docs\/reference\/([\w-]+\.md)/g, '[$1]($1)')
+    .replace(/docs\/(guide\/[\w-]+\.md)/g, '[the guide](../$1)')
     .replace('\n@', '\n\n@')
     .replace(/^@param (\S+)/gm, '- `$1`:')
     .replace(/^@returns/gm, '- **Returns:**')
     .replace(/^@throws RankzeroError/gm, '- **Throws:**')
 }
 
-/** Methods that behave as in Python, whose page has the details. The test of links checks that it does. */
-const AS_IN_PYTHON: Record<string, string> = {
-  Run:
-    'params text alert asset artifact use image video table histogram confusion ' +
-    'html other tags name define stateDict loadStateDict resume',
-  RunReader: 'rows points histograms confusions rename tag note archive delete',
-  Artifacts: 'alias tag diff lineage audit',
+/** Methods that are only named, with the sentence that describes them all. */
+const NAMED_ONLY: Record<string, [names: string[], text: string]> = {
+  RemoteArtifacts: [['list', 'find', 'get'], 'As in `Artifacts`, but returning promises:'],
+  Canvas: [['getContext'], 'It is read with'],
+  Tensor: [['dataSync', 'arraySync'], 'It is read with'],
 }
 
 /** Types whose fields another page describes, with its section. */
 const FIELDS_ELSEWHERE: Record<string, string> = {
   Finding: 'diagnosis.md#where-findings-appear',
   Goodput: 'diagnosis.md#goodput',
-  RowsOptions: 'python-api.md#runsrows',
+  XColumns: '../guide/axes.md#read-the-x-values',
+  LoggedPoint: 'rows.md#point-fields',
+  RowsOptions: '#runreaderrows',
 }
 
-function linkToPython({ name, doc, signature }: Entry, owner: string): string {
-  const anchor = (owner + name.replace(/[A-Z]/g, '_$&')).toLowerCase()
-  const [summary] = doc.split(/(?<=\.)\s/)
-  return `- [\`${signature}\`](python-api.md#${anchor}): ${summary}`
+/** An argument whose type has a section links to it, in place of a summary of that section. */
+function withLinks(doc: string, signature: string): string {
+  return doc.replace(/^@param (\w+) [^.\n]*\.$/gm, (line, name: string) => {
+    const type = new RegExp(`\\b${name}\\??: (\\w+Options)(?= =|[,)])`).exec(signature)?.[1]
+    const isListed = type !== undefined && EXPORTED.has(type)
+    return isListed ? `@param ${name} [\`${type}\`](#${type.toLowerCase()})` : line
+  })
 }
 
 function blocksOf({ name, doc, signature, members }: Entry, owner = ''): string[] {
@@ -167,11 +172,12 @@ function blocksOf({ name, doc, signature, members }: Entry, owner = ''): string[
   if (elsewhere !== undefined)
     return [`### \`${name}\``, `${markdownOf(doc)} See [its fields](${elsewhere}).`]
   // The heading has the name of an alias already.
-  if (signature.startsWith('type ') && !signature.includes('\n'))
-    return [`### \`${name}\``, `\`${signature.replace(/^type \w+ = /, '')}\`: ${markdownOf(doc)}`]
-  const methods = members.filter(({ params }) => params !== null)
-  const shared = methods.filter((method) => AS_IN_PYTHON[name]?.split(' ').includes(method.name))
-  const links = shared.map((method) => linkToPython(method, name))
+  if (signature.startsWith('type ')) {
+    const type = signature.replace(/\s+/g, ' ').replace(/^type \w+ = (\| )?/, '')
+    return [`### \`${name}\``, `\`${type}\`: ${markdownOf(doc)}`]
+  }
+  const [named, lead] = NAMED_ONLY[name] ?? [[], '']
+  const methods = members.filter((member) => member.params !== null && !named.includes(member.name))
   const fields = members.filter(({ params }) => params === null)
   // An inline type has the JSDoc of its own fields.
   const typeOf = (text: string): string =>
@@ -179,6 +185,7 @@ function blocksOf({ name, doc, signature, members }: Entry, owner = ''): string[
       .replace(/\/\*\*.*?\*\//g, '')
       .replace(/(?<=\w)\s*\n\s*(?=\w)/g, '; ')
       .replace(/\s+/g, ' ')
+      .replace(/ \| undefined$/, '')
   const list = fields.map(
     (field) => `- \`${field.name}: ${typeOf(field.signature)}\`: ${markdownOf(field.doc)}`,
   )
@@ -186,10 +193,10 @@ function blocksOf({ name, doc, signature, members }: Entry, owner = ''): string[
   return [
     owner === '' ? `### \`${name}\`` : `#### \`${owner}${separator}${name}\``,
     ...(signature === '' ? [] : [`\`\`\`ts\n${signature}\n\`\`\``]),
-    markdownOf(doc),
+    markdownOf(withLinks(doc, signature)),
     ...(fields.length === 0 ? [] : [list.join('\n')]),
-    ...(links.length === 0 ? [] : ['These methods work as in Python:', links.join('\n')]),
-    ...methods.filter((method) => !shared.includes(method)).flatMap((method) => blocksOf(method, name)),
+    ...(named.length === 0 ? [] : [`${lead} ${named.map((one) => `\`${one}()\``).join(', ')}.`]),
+    ...methods.flatMap((method) => blocksOf(method, name)),
   ]
 }
 
@@ -220,6 +227,8 @@ for (const { step, value } of read('latest').rows('loss')) console.log(step, val
   },
 ]
 
+const EXPORTED = new Set(ENTRY_POINTS.flatMap(({ path }) => exportsOf(path).map(({ name }) => name)))
+
 export function nodeApiPage(): string {
   const shown = new Set<string>()
   const sections = ENTRY_POINTS.flatMap(({ module, path, first, example }) => {
@@ -232,7 +241,6 @@ export function nodeApiPage(): string {
   const intro =
     'Generated from the JSDoc in `lib/`. Use `rankzero` to log from a training process,\n' +
     '`rankzero/read` to read runs and artifacts, and `rankzero/launch` in a launcher.\n' +
-    'All have TypeScript declarations that describe every argument; see the [guide](../guide/node.md).\n' +
-    'See also [Settings](settings.md) for flags and variables, and [Errors](errors.md) for error codes.'
+    'See also the [guide](../guide/node.md), the [settings](settings.md) and the [error codes](errors.md).'
   return `${['# Node API', intro, ...sections].join('\n\n')}\n`
 }

@@ -36,6 +36,9 @@ FRAMEWORKS = {
     "sklearn": "RankzeroCallback",
 }
 
+CALLBACKS = """The guides describe [what each one logs](../guide/frameworks.md), and when it
+[starts a new run](../guide/sweeps.md#one-run-per-trial)."""
+
 SECTIONS = {
     "Starting a run": [
         ("_logger/start", "rankzero.init"),
@@ -136,7 +139,8 @@ def argument_lines(title, params, described):
     repeated = {}
     for name, kind, _ in params:
         line = f"- `{name}`{shown_type(kind)}: {described[name]}"
-        first = first_described.setdefault(line, title)
+        is_as_in_rows = re.search(r", as in `(RunReader\.)?rows`\.$", line) and name != "metrics"
+        first = "RunReader.rows" if is_as_in_rows else first_described.setdefault(line, title)
         if first == title:
             yield line
         else:
@@ -145,7 +149,7 @@ def argument_lines(title, params, described):
         yield f"- {', '.join(names)}: As in [`{first}`](#{first.lower().replace('.', '')})."
 
 
-def render(heading, title, node, function=None):
+def render(heading, title, node, function=None, has_details=True):
     """Yields the paragraphs for `node`. `function` provides the signature, if it has one."""
     description, sections = parse_docstring(node, title)
     yield f"{heading} `{title}`"
@@ -160,7 +164,7 @@ def render(heading, title, node, function=None):
     assert list(described) == [name for name, _, _ in params], f"Args of {title} differ from its signature"
     if params:
         yield "\n".join(argument_lines(title, params, described))
-    if details:
+    if details and has_details:
         yield details
     attributes = {**entries(sections.get("Attributes", "")), **({} if function else properties_of(node))}
     if attributes:
@@ -175,10 +179,10 @@ def document(module, title):
     tree = ast.parse((PACKAGE / f"{module}.py").read_text(encoding="utf-8"))
     node = find(tree, title.rpartition(".")[2])
     if isinstance(node, ast.FunctionDef):
-        yield from render("###", title, node, node)
+        yield from render("###", title, node, node, has_details=module not in FRAMEWORKS)
     elif module in FRAMEWORKS:
         # Only the framework calls its methods.
-        yield from render("###", title, node, find(node, "__init__"))
+        yield from render("###", title, node, find(node, "__init__"), has_details=False)
     else:
         yield from render("###", title, node)
         for member in public_members(node):
@@ -189,6 +193,8 @@ def document(module, title):
 paragraphs = [INTRO, " · ".join(f"[{name}](#{name.lower().replace(' ', '-')})" for name in SECTIONS)]
 for section, items in SECTIONS.items():
     paragraphs.append(f"## {section}")
+    if section == "Framework callbacks":
+        paragraphs.append(CALLBACKS)
     for item in items:
         paragraphs.extend(document(*item))
 print("\n\n".join(paragraphs))

@@ -155,19 +155,27 @@ effect.
 
 Asset and image IDs returned by the `log_*` methods do not match Comet's IDs.
 
-| Method | Support | Notes |
-|---|---|---|
-%(rows)s
+These are the same: %(same)s.
 
-Total: %(counts)s.
+| Method | Difference |
+|---|---|
+%(different)s
+
+| Missing method | Notes |
+|---|---|
+%(missing)s
 """
 
 
+def _rows(kind: str) -> str:
+    groups: Dict[str, List[str]] = {}
+    for name, (support, note) in sorted(METHODS.items()):
+        if support == kind:
+            # The heading of the table says that a method is not supported.
+            groups.setdefault(note.split("not supported: ")[-1], []).append("`%s`" % name)
+    return "\n".join("| %s | %s |" % (", ".join(names), note) for note, names in groups.items())
+
+
 def page() -> str:
-    groups: Dict[Tuple[str, str], List[str]] = {}
-    for name in sorted(METHODS):
-        groups.setdefault(METHODS[name], []).append("`%s`" % name)
-    rows = "\n".join("| %s | %s | %s |" % (", ".join(names), *support) for support, names in groups.items())
-    kinds = [kind for kind, _ in METHODS.values()]
-    counts = ", ".join("%d %s" % (kinds.count(kind), kind) for kind in (SAME, DIFFERENT, MISSING))
-    return PAGE % {"sdk": SDK, "rows": rows, "counts": counts}
+    same = ", ".join("`%s`" % name for name in sorted(METHODS) if METHODS[name][0] == SAME)
+    return PAGE % {"sdk": SDK, "same": same, "different": _rows(DIFFERENT), "missing": _rows(MISSING)}
