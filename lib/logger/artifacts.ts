@@ -11,7 +11,6 @@ import { whyNoName } from '../artifact/core-names.ts'
 import { takeSnapshot, type Owner } from '../artifact/snapshot.ts'
 import { useVersion } from '../artifact/use.ts'
 import { versionNewsPath } from '../artifact/version-news.ts'
-import { isBucketRun } from '../base/bucket-dir.ts'
 import { monotonicMs, sleep, wallMs } from '../base/clock.ts'
 import { errnoOf, messageOf } from '../base/errors.ts'
 import { ARTIFACT_NAME_CHARS_MAX, ARTIFACT_WAIT_MS } from '../artifact/limits.ts'
@@ -160,7 +159,7 @@ function placed(
 }
 
 /** `begun`: what was committed before is of an earlier life of the run. */
-function artifactOf(
+export function artifactOf(
   { name, step, call, repeat, sharded }: ArtifactSaid, runDir: () => string | null, begun: number,
   warn: (line: string) => void,
 ): Artifact {
@@ -172,7 +171,8 @@ function artifactOf(
     try {
       const text = await readFile(path, 'utf8')
       const { artifacts, state, bucket, updatedAt } = JSON.parse(text) as RunStatus
-      if (bucket !== undefined || (isBucketRun(runDir() ?? '') && updatedAt < begun)) return null
+      // A resumed run has the last job's status until its new aggregator has started.
+      if (bucket !== undefined || updatedAt < begun) return null
       const found = artifacts?.newest.findLast((one) => isIt(one) && one.at >= begun)
       if (found !== undefined) return `${name}:${found.version}`
       const late = artifacts?.unnumbered?.findLast((one) => isIt(one) && one.at >= begun)

@@ -10,7 +10,6 @@ from contextlib import suppress
 from time import monotonic, sleep
 from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Tuple
 
-from .._base.bucket_dir import is_bucket_dir
 from .._base.limits import ARTIFACT_ERROR_CHARS_MAX, ARTIFACT_NAME_CHARS_MAX, ARTIFACT_WAIT_MS
 from .._base.messages import say_line
 from .._base.texts import as_native, as_utf8
@@ -73,7 +72,8 @@ class Artifact:
         for name in (".versions/%s.json" % run, run + "/status.json") if run else ():
             with suppress(OSError, ValueError), open(os.path.join(parent, name), encoding="utf-8") as file:
                 found.append(json.load(file))
-        since = self._since if is_bucket_dir(parent) else 0
+        # A resumed run has the last job's status until its new aggregator has started.
+        since = self._since
         return [one for one in found if "bucket" not in one and one.get("updatedAt", since) >= since]
 
     def _find_in(self, status: Mapping[str, Any]) -> Optional[str]:
