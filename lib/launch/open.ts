@@ -7,7 +7,8 @@
  */
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
+import { isGuestDir } from '../base/bucket-dir.ts'
 import { isAlive } from '../base/platform.ts'
 import { jsonAside } from '../base/subprocess.ts'
 import { statusPath } from '../ledger/run-paths.ts'
@@ -114,7 +115,7 @@ async function openHere(args: readonly string[], here: Here): Promise<Run> {
     const own = await openRun(place, args, wait.for, abort)
     wait.clear()
     if (own !== null) {
-      say(`run ${own.run} ${own.dir}`)
+      announce(own)
       if (key !== null && own.locks?.instead) {
         say(`key ${own.key} is locked on this node only: locks are in ${own.locks.dir} because `
           + `${own.locks.instead}; set RANKZERO_LOCK_DIR to use another directory`)
@@ -138,17 +139,22 @@ async function openHere(args: readonly string[], here: Here): Promise<Run> {
       throw stillLive(resume, other?.pid ?? null)
     }
     if (other !== null) {
-      say(`run ${other.run} ${other.dir}`)
+      announce(other)
       return { ...AS_GUEST, run: other.run, dir: other.dir, meeting, pid: other.pid }
     }
     if (hasExpired) return { ...AS_GUEST, run: resume, meeting }
   }
 }
 
+/** A guest in a bucket has a directory of its own, which readers of the run do not use. */
+function announce({ run, dir }: Pick<Run, 'run' | 'dir'>): void {
+  say(`run ${run} ${dir !== null && isGuestDir(dir) ? `${dirname(dir)}/${run}` : dir}`)
+}
+
 /** The agent finds the aggregator in the run directory, and starts one when that job has ended. */
 function joined(part: Part, opening: Opening): Run {
   const { run, dir } = opening.attached!
-  say(`run ${run} ${dir}`)
+  announce({ run, dir })
   const head = part.kind === 'new' && part.wide ? hostname() : null
   return { run, dir, meeting: meetingOf(part, opening), pid: null, guest: false, head, joined: true }
 }

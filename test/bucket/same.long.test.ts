@@ -72,6 +72,7 @@ describe.each(['directory', 'bucket'])('%s', (kind) => {
     writeFileSync(go, '')
     const { code, stderr } = await evaluation.ended
     expect([code, stderr.trim().split('\n').slice(1)]).toEqual([0, []])
+    expect(stderr).toMatch(/^rankzero: run (\S+) [^%\s]+\/\1\n/)
     expect(await scores(trainer)).toEqual([1, 2, 3].map((n) => [n, n]))
     expect(await trainer.lossSteps()).toEqual(range(2000))
     const status = await trainer.shown()
