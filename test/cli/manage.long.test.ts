@@ -178,12 +178,12 @@ it('refuses invalid edits, and does not overwrite a damaged file', async () => {
   expect([code, stderr]).toEqual([0, expect.stringContaining('edits.json')])
 })
 
-it('refuses a word that is empty, or both part of an ID and the name of another run', async () => {
+it('refuses an empty word, and prefers a name to a part of another ID', async () => {
   const [first, second] = [await makeRun(place, 'first'), await makeRun(place, 'second')]
   const word = first.run.slice(-4)
   expect(findTarget(place.dir, word).run).toBe(first.run)
   await editRun(second, { name: word })
-  expect(() => findTarget(place.dir, word)).toThrow(second.run)
+  expect(findTarget(place.dir, word).run).toBe(second.run)
   expect(() => findTarget(place.dir, '')).toThrow('RUN is empty')
 })
 

@@ -45,7 +45,8 @@ it('npm ships it, beside the command line that it starts', () => {
   const linked = paths.filter((path) => path.endsWith('.md')).flatMap((page) =>
     [...readFileSync(join(root, page), 'utf8').matchAll(/\]\((?!https?:)([^)#\s]+)/g)]
       .map(([, link]) => join(page, '..', link!)))
-  expect([...new Set(linked)].filter((path) => !paths.includes(path)), 'pages that it links to').toEqual([])
+  const isShipped = (link: string): boolean => paths.some((path) => `${path}/`.startsWith(`${link}/`))
+  expect([...new Set(linked)].filter((link) => !isShipped(link)), 'pages that it links to').toEqual([])
 })
 
 /**
