@@ -16,7 +16,10 @@ beforeAll(async () => {
   const argv = ['run', '--nproc', '1', '--exit-timeout', '60', '--', process.execPath, TRAINER]
   for (let i = 0; i < 2; i++) await place.run(argv, env)
   await until('the end of their processes', 60_000, () => place.processes().length === 0)
-  ;[dir, other] = place.runs().map((run) => join(place.dir, run)) as [string, string]
+  // A shorter ledger in place of the run's own is reported as incomplete, which is another case.
+  const entries = (run: string): number => readStatus(run)!.ledger!.entries
+  ;[dir, other] = place.runs().map((run) => join(place.dir, run))
+    .sort((a, b) => entries(a) - entries(b)) as [string, string]
   cpSync(dir, join(place.root, 'whole'), { recursive: true })
 }, 300_000)
 afterAll(() => place?.dispose())

@@ -28,7 +28,7 @@ async function sync(env: NodeJS.ProcessEnv = {}): Promise<void> {
   expect(synced.code, synced.stderr + synced.stdout).toBe(0)
 }
 
-// The server looks up each metric of a repeated batch, which takes up to half an hour on a busy machine.
+// The server looks up each metric of a repeated batch, which takes minutes on a busy machine.
 it('arrives whole through refusals, silence and lost answers', { timeout: 3_600_000 }, async () => {
   const faults: Fault[] = ['pass', '429', 'pass', 'lost', 'pass', '503', 'pass', 'pass', 'lost']
   function* schedule(): Generator<Fault> {
@@ -36,7 +36,8 @@ it('arrives whole through refusals, silence and lost answers', { timeout: 3_600_
   }
   const proxy = await new FaultyProxy(server.url, schedule()).start()
   try {
-    const done = await place.run(train('faults'), { RANKZERO_MLFLOW_URL: proxy.url })
+    // Enough batches to reach the first hang.
+    const done = await place.run(train('faults'), { ...FULL, T_STEPS: '400', RANKZERO_MLFLOW_URL: proxy.url })
     expect(done.code, done.stderr).toBe(0)
     // If no point has arrived by now, sync takes the server's address from its own environment.
     await sync({ RANKZERO_MLFLOW_URL: proxy.url })
