@@ -12,8 +12,10 @@ it('names the page of the run on a terminal, and nothing in a pipe', async () =>
     const [run] = place.runs()
     // On a busy machine there was a line of progress, which the terminal has erased.
     const lines = seen.stdout.trim().split(/\r?\n/).map((each) => each.split('\x1b[2K').at(-1))
-    expect(lines.slice(1))
-      .toEqual([`rankzero: open the dashboard with: rankzero ui ${run} --dir ${place.dir}`])
+    expect(lines.slice(1)).toEqual([
+      'rankzero: last values: a 1',
+      `rankzero: open the dashboard with: rankzero ui ${run} --dir ${place.dir}`,
+    ])
     expect(seen.stdout).not.toMatch(/\d\.\d+ s/)
     const piped = await place.run(['run', '--', PYTHON, path], envOf(place))
     expect(piped.stderr.trim().split('\n')).toEqual([expect.stringMatching(/^rankzero: run \S+ \S+$/)])
