@@ -7,7 +7,7 @@
 import { greatest } from '../base/extremes.ts'
 import { monotonicMs, sleepSync, wallMs } from '../base/clock.ts'
 import { ExitMark } from '../journal/exit-mark.ts'
-import { ackedIn, shmDir } from '../journal/index.ts'
+import { ackedIn } from '../journal/index.ts'
 import { uploadsPath, UploadWait } from '../journal/uploads.ts'
 import { BEAT_STALE_MS, EXIT_POLL_MS, EXIT_RUNS_MAX } from './limits.ts'
 import { closeEndedRun } from './after-end.ts'
@@ -128,7 +128,9 @@ export function waitForAll(): void {
     line.clear()
     left[0]?.say(text)
   })
-  const folders = [...new Set(left.map(({ keeper }) => uploadsPath(shmDir(process.env), keeper.job)))]
+  const paths = left.flatMap(({ keeper: { reportsDir, job } }) =>
+    reportsDir === null ? [] : uploadsPath(reportsDir, job))
+  const folders = [...new Set(paths)]
   for (;;) {
     const isExtended = uploads.look(folders) > 0
     const [waited, before] = [monotonicMs() - begun, left.length]

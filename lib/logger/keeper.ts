@@ -47,11 +47,16 @@ export class AgentKeeper {
     return this.#options.cli !== null || this.#journal.beat() > 0
   }
 
-  /** Says so if the aggregator has reported a full disk. Reads no disk but the one with the journal. */
+  /** Where the daemons leave reports. Null on a disk that does not have the journal, since it may hang. */
+  get reportsDir(): string | null {
+    const shm = shmDir(this.#options.env)
+    return isInMemory(shm) || dirname(this.#journal.path) === shm ? shm : null
+  }
+
+  /** Says so if the aggregator has reported a full disk. */
   reportFullDisk(): void {
-    const { env, meeting, say } = this.#options
-    const shm = shmDir(env)
-    const fault = isInMemory(shm) || dirname(this.#journal.path) === shm ? readDiskFault(shm, meeting) : null
+    const { meeting, say } = this.#options
+    const fault = this.reportsDir === null ? null : readDiskFault(this.reportsDir, meeting)
     if (fault !== null) say(diskFaultText(fault))
   }
 

@@ -76,10 +76,16 @@ class AgentKeeper:
         """Whether anybody could deliver what is in the journal while this process waits."""
         return self._options.cli is not None or self._journal.beat() > 0
 
-    def report_full_disk(self) -> None:
-        """Says so if the aggregator has reported a full disk. Reads no disk but the one with the journal."""
+    @property
+    def reports_dir(self) -> Optional[str]:
+        """Where the daemons leave reports. None on a disk without the journal, since it may hang."""
         shm = shm_dir(self._options.env)
-        if is_in_memory(shm) or os.path.dirname(self._journal.path) == shm:
+        return shm if is_in_memory(shm) or os.path.dirname(self._journal.path) == shm else None
+
+    def report_full_disk(self) -> None:
+        """Says so if the aggregator has reported a full disk."""
+        shm = self.reports_dir
+        if shm is not None:
             text = disk_fault_text(shm, self._options.meeting)
             if text is not None:
                 self._options.say(text)

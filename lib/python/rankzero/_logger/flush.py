@@ -141,7 +141,7 @@ def wait_for_all(waited_s: float = 0) -> None:
         uploads = UploadWait(show)
         while True:
             waited, before = monotonic() - begun, len(waiting)
-            is_extended = uploads.is_extended({one.keeper.job for one in waiting})
+            is_extended = uploads.is_extended(one.keeper for one in waiting)
             waiting = [one for one in waiting if _keeps_waiting(one, waited, is_extended, line)]
             if not waiting:
                 return

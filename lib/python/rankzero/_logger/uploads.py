@@ -7,9 +7,9 @@ from math import inf
 from typing import Callable, Iterable
 
 from .._base.limits import UPLOAD_SHOWN_MS, UPLOAD_STALL_MS
-from .._base.process import shm_dir
 from .._journal.writer import now_ms
 from . import sigterm
+from .agent import AgentKeeper
 
 
 class UploadWait:
@@ -19,12 +19,12 @@ class UploadWait:
         self._limit = inf
         self._shown_at = now_ms()
 
-    def is_extended(self, jobs: Iterable[str]) -> bool:
+    def is_extended(self, keepers: Iterable[AgentKeeper]) -> bool:
         """Whether the exit has to wait even beyond its timeout. Prints the progress now and then."""
         now = now_ms()
         is_due = now - self._shown_at >= UPLOAD_SHOWN_MS
-        for job in jobs:
-            folder = os.path.join(shm_dir(os.environ), job + ".uploads")
+        folders = {os.path.join(one.reports_dir, one.job + ".uploads") for one in keepers if one.reports_dir}
+        for folder in folders:
             with suppress(OSError, ValueError, KeyError):
                 for name in (one for one in os.listdir(folder) if one.endswith(".json")):
                     with open(os.path.join(folder, name), "rb") as file:
