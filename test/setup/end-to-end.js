@@ -14,8 +14,8 @@ import { ROOT } from './tiers.js'
 
 export const GAP = ' … '
 
-/** On two 2 GHz Xeon cores, this leaves a third of CI's time for its other phases and for waiting. */
-export const CPU_SECONDS_MAX = 2700
+/** On two 2 GHz Xeon cores, this leaves 15 of CI's 50 minutes for its other phases and for waiting. */
+export const CPU_SECONDS_MAX = 4200
 
 /** @type {Entry[]} */
 export const LISTED = JSON.parse(readFileSync(join(ROOT, 'test/end-to-end.json'), 'utf8'))
