@@ -4,8 +4,11 @@ import { delimiter, dirname, join } from 'node:path'
 import { defineConfig, type Plugin } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { buildFor } from './test/setup/built.js'
+import { usePrivateTmpdir } from './test/setup/cleanup.js'
 import { LISTED } from './test/setup/end-to-end.js'
 import { currentTier, isQuick, ROOT, testFiles } from './test/setup/tiers.js'
+
+usePrivateTmpdir()
 
 const tier = currentTier()
 const files = testFiles().filter((file) => tier !== 'quick' || isQuick(file))

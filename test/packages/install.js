@@ -14,8 +14,8 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
+import { lastingTmpdir } from '../setup/cleanup.js'
 import { makeSteps } from '../setup/steps.js'
 import { ROOT } from '../setup/tiers.js'
 
@@ -39,7 +39,7 @@ function sourcesKey() {
   return digest(files.map((path) => `${path} ${digest(readFileSync(path))}`).join('\n'))
 }
 
-const FOLDER = join(tmpdir(), `rankzero-installed-${digest(ROOT)}`)
+const FOLDER = join(lastingTmpdir(), `rankzero-installed-${digest(ROOT)}`)
 
 /** @param {'wheel' | 'npm'} kind */
 export const folderOf = (kind) => join(FOLDER, kind)
