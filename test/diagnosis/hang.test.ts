@@ -333,6 +333,14 @@ describe('a thread that saves, loads or compiles', () => {
     expect(job.run(700, () => work(job.ranks[rank]!))).toEqual([])
   })
 
+  it.each(CALLS)('prevents no abort if its process is stopped in %s', (_, enter) => {
+    const job = new Job(3, [0], 'abort')
+    enter(job.ranks[0]!)
+    expect(job.run(25)).toEqual([])
+    job.ranks[0]!.os.state = 'T'
+    expect(job.run(25)).toMatchObject([{ ranks: [0], aborted: true }])
+  })
+
   it('is reported in the usual time inside a DataLoader, but not aborted', () => {
     const job = new Job(3, [2], 'abort')
     job.ranks[2]!.counters['loading'] = 1

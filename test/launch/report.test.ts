@@ -1,8 +1,10 @@
 /** What `rankzero run` prints last. All directories are in shared memory, so no disk is probed. */
-import { afterEach, expect, it, vi } from 'vitest'
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest'
 import { report, type Told } from '../../lib/launch/finish.ts'
+import { unknown } from '../../lib/reader/live-status.ts'
 import type { RunStatus } from '../../lib/record/run-status.ts'
 import { scratch } from '../journal/helpers.ts'
+import { metricOf } from '../reader/ended-runs.ts'
 
 afterEach(() => {
   vi.restoreAllMocks()
@@ -28,6 +30,20 @@ it('names a failure that a restart recovered from', () => {
   const failed = [{ ...failure(1), recovered: true }]
   const status = { state: 'ended', status: 'finished', failed, backends: [], books: { pending: 0, lost: 0 } }
   expect(printed({ status: status as unknown as RunStatus })).toMatch(/recovered from: rank 1/)
+})
+
+it.each([
+  [true, ['loss'], /^rankzero: last values: loss 0.5\n.*rankzero ui r --dir .*\n$/],
+  [true, [], /^rankzero: open the dashboard .*\n$/],
+  [true, null, /^rankzero: nothing has been delivered .*\n$/],
+  [false, ['loss'], /^$/],
+])('prints a summary only on a terminal (%s, metrics %j)', (isTTY, names, expected) => {
+  const before = process.stderr.isTTY
+  onTestFinished(() => void (process.stderr.isTTY = before))
+  process.stderr.isTTY = isTTY
+  const ended: RunStatus = { ...unknown({ run: 'r', dir: '/r' }), state: 'ended' }
+  const status = names && { ...ended, metrics: names.map((name) => metricOf(name, 0.5)) }
+  expect(printed({ status })).toMatch(expected)
 })
 
 const failure = (rank: number, at = Date.now()) => ({
