@@ -7,7 +7,8 @@ import { execFileSync, spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, vi } from 'vitest'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { vi } from 'vitest'
 import { openBucket, type Bucket } from '../../lib/s3/index.ts'
 import { freePort } from '../backend/servers.ts'
 import { CACHE, goDirectory } from './go.ts'
@@ -93,8 +94,12 @@ export class S3Server {
     }
     const argv = ['server', '--quiet', '--address', `127.0.0.1:${this.port}`, this.data]
     this.child = spawn(program, argv, { env: { ...env, PATH: process.env['PATH'] }, stdio: 'ignore' })
-    const status = async (): Promise<number> => (await fetch(`${this.url}/minio/health/cluster`)).status
-    await vi.waitFor(async () => expect(await status()).toBe(200), { timeout: 60_000 })
+    // Not vi.waitFor, because test/released/record.js runs outside of vitest.
+    const isReady = (): Promise<boolean> =>
+      fetch(`${this.url}/minio/health/cluster`).then(({ ok }) => ok, () => false)
+    for (const deadline = performance.now() + 60_000; !(await isReady()); await sleep(50)) {
+      if (performance.now() > deadline) throw new Error('MinIO was not ready within 60 s')
+    }
   }
 
   /** Creates a bucket, and resolves to a client of it. */

@@ -1,0 +1,244 @@
+/** Data that an earlier release has stored opens whole in this one. See README.md. */
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Browser } from 'playwright-core'
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { blobOf } from '../../lib/artifact/manifests.ts'
+import { MANIFEST_FILE, MANIFEST_FORMAT, type Manifest } from '../../lib/derived/manifest.ts'
+import { SEGMENTS } from '../../lib/derived/segment-schema.ts'
+import { historyOf } from '../../lib/query/history.ts'
+import { openToRead } from '../../lib/query/index.ts'
+import { rowTablesOf } from '../../lib/query/tables/tables.ts'
+import type { Row } from '../../lib/record/row.ts'
+import { STATE_FORMAT } from '../../lib/state/snapshot/format.ts'
+import { decodeTable, linesOf, range } from '../bucket/kit.ts'
+import { currentTier, ROOT } from '../setup/tiers.js'
+import { S3Server } from '../trackers/s3-server.ts'
+import { openBrowser } from '../ui/browser.ts'
+import { openDashboard, outlineOf } from './dashboard.ts'
+import { formatsIn } from './formats.ts'
+import {
+  releases,
+  type Expected,
+  type Format,
+  type Outputs,
+  type Recorded,
+  type Release,
+} from './releases.ts'
+import { BUCKET, filesIn, job, Sandbox, type Env } from './sandbox.ts'
+import { foreignPathsIn, textsIn } from './texts.ts'
+
+const ASSET = 'an asset'
+/** The merged `loss` that train.py logs before its checkpoint. */
+const CHECKPOINT_LOSS = [100.5, 101.5, 102.5, 103.5, 104.5, 105.5]
+const LIST_VERSIONS = 'artifacts list net --json'
+
+function unpack({ fixture }: Release): Expected & { sandbox: Sandbox } {
+  const sandbox = new Sandbox(ROOT)
+  onTestFinished(() => sandbox.dispose())
+  execFileSync('tar', ['-xf', fixture], { cwd: sandbox.root })
+  return { sandbox, ...(JSON.parse(readFileSync(sandbox.path('expected.json'), 'utf8')) as Expected) }
+}
+
+/** Objects may have new keys. Everything else must be equal, including the length of each array. */
+async function expectOutputs(sandbox: Sandbox, outputs: Outputs, env?: Env): Promise<void> {
+  for (const [command, lines] of Object.entries(outputs)) {
+    expect(lines, command).not.toEqual([])
+    expect.soft(await sandbox.json(command, env), command).toMatchObject(lines)
+  }
+}
+
+const rowsOf = ({ run, stored }: Recorded): Row[] => stored[`export ${run} --json`] as Row[]
+
+const lossOf = (rows: readonly unknown[] = []): unknown[] =>
+  (rows as Row[]).filter(({ metric }) => metric === 'loss').map(({ value }) => value)
+
+function expectFiles(runs: string, ...texts: string[]): void {
+  for (const text of texts)
+    expect(String(blobOf(runs, createHash('sha256').update(text).digest('hex')))).toBe(text)
+}
+
+async function weightsOf(sandbox: Sandbox, alias: string, env?: Env): Promise<string> {
+  await sandbox.run(`artifacts get net:${alias} --out ${alias}`, env)
+  return readFileSync(sandbox.path(alias, 'weights.bin'), 'utf8')
+}
+
+/** This launch ends before the stored one did, so only a rewind removes steps 8 and 9. */
+async function expectResume(sandbox: Sandbox, recorded: Recorded, state: string, env?: Env): Promise<Row[]> {
+  await sandbox.run(job('--nproc 2 --exit-timeout 120 --key main --resume must', `resume ${state} 3 8`), env)
+  const rows = await sandbox.json<Row>(`export ${recorded.run}`, env)
+  expect(lossOf(rows)).toEqual([...CHECKPOINT_LOSS, 306.5, 307.5])
+  const isKept = ({ step, role = 'default' }: Row): boolean => step <= 5 && role === 'default'
+  expect(rows.filter(isKept)).toMatchObject(rowsOf(recorded).filter(isKept))
+  return rows
+}
+
+interface DerivedKinds {
+  snapshots: boolean
+  segments: boolean
+}
+
+/** Which derived files have this release's format, and so must be reused. */
+function currentDerived(dir: string): DerivedKinds {
+  const path = join(dir, MANIFEST_FILE)
+  const manifest = existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as Manifest) : null
+  const sections = manifest?.format === MANIFEST_FORMAT ? manifest.sections : {}
+  return {
+    snapshots: sections['snapshots']?.version === STATE_FORMAT,
+    segments: sections['segments']?.version === SEGMENTS.version,
+  }
+}
+
+/** Which of them a reader uses. It would hide unreadable ones by replaying the ledger. */
+function usedDerived(dir: string): DerivedKinds {
+  const ledger = openToRead(dir)
+  const entries = ledger.entries.bind(ledger)
+  let batches = 0
+  vi.spyOn(ledger, 'entries').mockImplementation(function* (...args) {
+    for (const entry of entries(...args)) {
+      if (entry.type === 'batch') batches++
+      yield entry
+    }
+  })
+  try {
+    const history = historyOf(ledger)
+    const replayed = batches
+    expect([...rowTablesOf(ledger, history, {})]).not.toEqual([])
+    return { snapshots: replayed === 0, segments: batches === replayed }
+  } finally {
+    ledger.close()
+  }
+}
+
+async function expectRowTable(dir: string, rows: readonly Row[]): Promise<void> {
+  const files = readdirSync(join(dir, 'rows')).map((name) => readFileSync(join(dir, 'rows', name)))
+  const table = (await Promise.all(files.map(decodeTable))).flat()
+  expect(linesOf(table)).toEqual(linesOf(rows.map((row) => ({ ...row, role: row.role ?? 'default' }))))
+}
+
+/** The releases that introduced these formats. The full tier adds all later ones. */
+const releasesWith = (...wanted: Format[]): Release[] =>
+  releases.filter(({ formats, since }) =>
+    wanted.some((one) => (currentTier() === 'full' ? since(one) : formats.includes(one))),
+  )
+
+it.each(releases)('the fixture of $commit has its formats, and no path of a real machine', (release) => {
+  const { root } = unpack(release).sandbox
+  expect([...formatsIn(root)]).toEqual(expect.arrayContaining([...release.formats]))
+  expect(foreignPathsIn(textsIn(root))).toEqual([])
+})
+
+describe('a runs directory', () => {
+  it.each(releases)('of $commit reads as before', async (release) => {
+    const { sandbox, directory } = unpack(release)
+    const dir = sandbox.path('runs', directory.run)
+    expect(lossOf(rowsOf(directory)).slice(0, 10)).toEqual([...CHECKPOINT_LOSS, 206.5, 207.5, 208.5, 209.5])
+    expect(usedDerived(dir)).toEqual(currentDerived(dir))
+    await expectOutputs(sandbox, directory.stored)
+    expectFiles(sandbox.path('runs'), ASSET)
+    if (release.since('row tables')) await expectRowTable(dir, rowsOf(directory))
+  })
+
+  it.each(releasesWith('journal 1', 'wire 1', 'Parquet segments'))(
+    'of $commit gets its undelivered data and current derived files from sync',
+    async (release) => {
+      const { sandbox, directory } = unpack(release)
+      const dir = sandbox.path('runs', directory.run)
+      await sandbox.run('sync --all')
+      expect(lossOf(directory.synced['export latest --points'])).toEqual(range(9).map((step) => 100 + step))
+      await expectOutputs(sandbox, directory.synced)
+      expect(filesIn(sandbox.root).filter((file) => /\.(jnl|spool)$/.test(file))).toEqual([])
+      expect(usedDerived(dir)).toEqual({ snapshots: true, segments: true })
+      await expectRowTable(dir, rowsOf(directory))
+    },
+  )
+
+  it.each(releasesWith('ledger 2', 'artifact registry 1', 'checkpoint states'))(
+    'of $commit resumes, and keeps its artifacts',
+    async (release) => {
+      const { sandbox, directory } = unpack(release)
+      await expectRowTable(
+        sandbox.path('runs', directory.run),
+        await expectResume(sandbox, directory, 'state'),
+      )
+      if (!release.since('artifact registry 1')) return
+      // Registry 1 stored the metrics of a later step, which a resume corrects.
+      const versions = (directory.stored[LIST_VERSIONS] as { step: number }[]).map((version) =>
+        release.since('artifact registry 2')
+          ? version
+          : { ...version, metrics: { loss: CHECKPOINT_LOSS[version.step] } },
+      )
+      await expectOutputs(sandbox, { [LIST_VERSIONS]: [...versions, { version: 3, step: 3 }] })
+      expect(await weightsOf(sandbox, 'best')).toBe('weights 1')
+    },
+  )
+})
+
+async function serveBucket(
+  release: Release,
+): Promise<{ sandbox: Sandbox; bucket: Recorded; machine: (name: string) => Env }> {
+  const { sandbox, bucket } = unpack(release)
+  assert(bucket)
+  const server = new S3Server(sandbox.root, 'minio')
+  onTestFinished(() => server.kill())
+  const store = await (await server.start()).bucket(BUCKET)
+  for (const key of filesIn(sandbox.path('bucket'))) {
+    await store.put(key, readFileSync(sandbox.path('bucket', key)))
+  }
+  return { sandbox, bucket, machine: (name) => sandbox.machine(name, server.env) }
+}
+
+describe('a bucket', () => {
+  it.each(releasesWith('bucket 1'))('of $commit reads as before, and resumes', async (release) => {
+    const { sandbox, bucket, machine } = await serveBucket(release)
+    await expectOutputs(sandbox, bucket.stored, machine('reader'))
+    await expectResume(sandbox, bucket, 'bucket-state', machine('trainer'))
+    await sandbox.run(`copy ${bucket.run} copied`, machine('reader'))
+    expectFiles(sandbox.path('copied'), ASSET, 'weights 1', 'weights 2', 'weights 3')
+  })
+
+  it.each(releasesWith('inboxes', 'bucket reservations'))(
+    'of $commit completes what was pending',
+    async (release) => {
+      const { sandbox, bucket, machine } = await serveBucket(release)
+      const reader = machine('reader')
+      await sandbox.run(`sync ${bucket.run}`, reader)
+      expect(Object.values(bucket.synced).flat()).toContainEqual(expect.objectContaining({ role: 'eval' }))
+      await expectOutputs(sandbox, bucket.synced, reader)
+
+      // This job's version is published first, and must not take the reserved number.
+      await expectResume(sandbox, bucket, 'bucket-state', machine('trainer'))
+      await sandbox.run('sync upload', machine('uploader'))
+      const added = [
+        { version: 3, aliases: ['late'] },
+        { version: 4, step: 3 },
+      ]
+      await expectOutputs(
+        sandbox,
+        { [LIST_VERSIONS]: [...(bucket.stored[LIST_VERSIONS] ?? []), ...added] },
+        reader,
+      )
+      expect(await weightsOf(sandbox, 'late', reader)).toBe('weights 4')
+    },
+  )
+})
+
+let browser: Browser | undefined
+afterAll(() => browser?.close())
+
+it.each(releasesWith('saved views', 'project workspaces'))(
+  'the dashboard shows the layout and the saved view of $commit',
+  async (release) => {
+    const { sandbox, dashboard } = unpack(release)
+    assert(dashboard)
+    const page = await openDashboard((browser ??= await openBrowser()), sandbox)
+    onTestFinished(() => page.close())
+    for (const [link, outline] of Object.entries(dashboard)) {
+      await page.goto(new URL(link, page.url()).href)
+      await expect.poll(() => outlineOf(page), { message: link }).toEqual(outline)
+    }
+  },
+)
