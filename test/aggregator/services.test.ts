@@ -62,3 +62,10 @@ it('shows a fault of the ledger in the status while it lasts', async () => {
   })
   expect(shown).toEqual(['I/O error', null])
 })
+
+it('keeps the ledger writable after a status that is not the last', async () => {
+  const { status, committer, clock } = await liveRun()
+  status.write()
+  committer.push({ type: 'note', kind: 'test', body: {}, at: clock() })
+  expect(committer.flush()).toBe(true)
+})

@@ -35,7 +35,7 @@ async function undo(desk: Desk, status: Partial<RunStatus> = {}): Promise<Desk> 
   return desk
 }
 
-/** Two ranks log 0 at steps 0 to 9. Launch N then goes back to a step of that first launch, and logs N once. */
+/** Two ranks log 0 at steps 0 to 9. Launch N then goes back to one of those steps, and logs N once. */
 function job(by: string, steps: number[]): Desk {
   const [desk, first, states] = [newDesk(), launchOf(2, 1000), [] as string[][]]
   for (let step = 0; step <= 9; step++)
