@@ -66,6 +66,8 @@ it.each([
   ['steps', [4, 4], ['000002', '000002', '0000020000']],
   // The second rewind discards nothing, so it needs no undo.
   ['steps', [4, 9], ['000001....2', '00000100002']],
+  ['steps', [4, 5], ['0000012', '0000012000']],
+  ['steps', [4, 5, 6], ['00000123', '0000012300']],
   // The later state brings back what the first rewind has discarded, until it is undone itself.
   ['states', [2, 6], ['00000002', '0001...2', '0001000200']],
 ])('rewinds to the %s %j are undone from last to first', async (by, steps, expected) => {

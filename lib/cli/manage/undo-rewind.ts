@@ -86,7 +86,11 @@ function appendUndo(ledger: Ledger, run: string): Rewind {
     .sort((a, b) => b.time - a.time)
   if (rewind === undefined)
     throw new RankzeroError('USAGE', `no rewind of run ${run} has discarded anything`, 'check the run ID')
-  const body = noteOf(rewind, state.pos, { ...NO_CUT, isUndone: true })
-  ledger.append([{ type: 'note', kind: 'cut', at: Math.max(wallMs(), state.latestAt), body }])
+  // Later rewinds to a step have discarded nothing so far, but would discard the restored history.
+  const ofRole = [...state.timeline.inForce.values()].find((all) => all.includes(rewind)) ?? []
+  const later = ofRole.slice(ofRole.indexOf(rewind) + 1).filter(({ rule }) => rule !== 'state')
+  const at = Math.max(wallMs(), state.latestAt)
+  const bodies = [rewind, ...later].map((one) => noteOf(one, state.pos, { ...NO_CUT, isUndone: true }))
+  ledger.append(bodies.reverse().map((body) => ({ type: 'note', kind: 'cut', at, body })))
   return rewind
 }
