@@ -71,9 +71,15 @@ async function expectResume(sandbox: Sandbox, recorded: Recorded, state: string,
   await sandbox.run(job('--nproc 2 --exit-timeout 120 --key main --resume must', `resume ${state} 3 8`), env)
   const rows = await sandbox.json<Row>(`export ${recorded.run}`, env)
   expect(lossOf(rows)).toEqual([...CHECKPOINT_LOSS, 306.5, 307.5])
-  const isKept = ({ step, role = 'default' }: Row): boolean => step <= 5 && role === 'default'
+  const isKept = ({ step, role }: Row): boolean => step <= 5 && role !== 'eval'
   expect(rows.filter(isKept)).toMatchObject(rowsOf(recorded).filter(isKept))
   return rows
+}
+
+/** A resume recomputes `metrics`, and the result depends on the clock being later than the fixture. */
+function versionsAfterResume({ stored }: Recorded, ...added: object[]): Outputs {
+  const kept = (stored[LIST_VERSIONS] as object[]).map((version) => ({ ...version, metrics: {} }))
+  return { [LIST_VERSIONS]: [...kept, ...added] }
 }
 
 interface DerivedKinds {
@@ -156,6 +162,16 @@ describe('a runs directory', () => {
     },
   )
 
+  it.each(releasesWith('artifact registry 1'))(
+    'of $commit keeps its versions in a migration',
+    async (release) => {
+      const { sandbox, directory } = unpack(release)
+      await sandbox.run('artifacts tag net:2 written=again')
+      expect([...formatsIn(sandbox.root)]).not.toContain('artifact registry 1')
+      expect(await sandbox.json(LIST_VERSIONS)).toMatchObject(directory.stored[LIST_VERSIONS] ?? [])
+    },
+  )
+
   it.each(releasesWith('ledger 2', 'artifact registry 1', 'checkpoint states'))(
     'of $commit resumes, and keeps its artifacts',
     async (release) => {
@@ -165,13 +181,7 @@ describe('a runs directory', () => {
         await expectResume(sandbox, directory, 'state'),
       )
       if (!release.since('artifact registry 1')) return
-      // Registry 1 stored the metrics of a later step, which a resume corrects.
-      const versions = (directory.stored[LIST_VERSIONS] as { step: number }[]).map((version) =>
-        release.since('artifact registry 2')
-          ? version
-          : { ...version, metrics: { loss: CHECKPOINT_LOSS[version.step] } },
-      )
-      await expectOutputs(sandbox, { [LIST_VERSIONS]: [...versions, { version: 3, step: 3 }] })
+      await expectOutputs(sandbox, versionsAfterResume(directory, { version: 3, step: 3 }))
       expect(await weightsOf(sandbox, 'best')).toBe('weights 1')
     },
   )
@@ -216,11 +226,7 @@ describe('a bucket', () => {
         { version: 3, aliases: ['late'] },
         { version: 4, step: 3 },
       ]
-      await expectOutputs(
-        sandbox,
-        { [LIST_VERSIONS]: [...(bucket.stored[LIST_VERSIONS] ?? []), ...added] },
-        reader,
-      )
+      await expectOutputs(sandbox, versionsAfterResume(bucket, ...added), reader)
       expect(await weightsOf(sandbox, 'late', reader)).toBe('weights 4')
     },
   )
