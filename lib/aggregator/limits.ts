@@ -84,3 +84,5 @@ export const CACHE_TRIM_MS = 60_000
 export const UPLOADS_NAMED_MAX = 8
 /** An aggregator paints every second: a picture younger than this (ms) is of one that was just there. */
 export const PICTURE_FRESH_MS = 4 * HEALTH_INTERVAL_MS
+/** A printed warning cannot be withdrawn, so a slower rank gets this long to report a loaded state (ms). */
+export const REPLACEMENT_NOTICE_AFTER_MS = 30_000

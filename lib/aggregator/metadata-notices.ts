@@ -1,5 +1,4 @@
 /** Tells the job what the run's metadata does not show as the script gave it. */
-import { isDeepStrictEqual } from 'node:util'
 import { printable } from '../base/printable.ts'
 import type { Notice } from '../journal/notices.ts'
 import type { RunStatus } from '../record/run-status.ts'
@@ -14,9 +13,6 @@ import type { Part } from './part.ts'
 const NAMED_MAX = 20
 /** The newest ranks stand for their launch, so that a tick does not grow with the world size. */
 const MEMBERS_CHECKED = 64
-const OTHER_CONFIG =
-  'a launch continues this run with another config, and replaces its hyperparameters and the steps that it ' +
-  'logs again. If it is another training, start it with a rankzero run of its own'
 const DIFFERENT_NAMES =
   'the ranks of this job pass different names to init(), but they log to one run, and their values are ' +
   'merged. If they are separate trainings, call init(rank=0, world_size=1) in each'
@@ -33,18 +29,18 @@ export const differentNames = (state: State): Part => ({
 
 const openOf = (member: Member): Partial<Bodies['open']> => member.unpack().open ?? {}
 
-/** What a launch has passed to `init()` in vain, or in place of what another launch of its job passed. */
+/** What a launch has passed to `init()` in vain. */
 export function overruledMetadata(state: State, session: Pick<Session, 'last' | 'isChanging'>): Part {
   const notices = new Map<string, Notice>()
   const tell = (id: string, line: string): unknown => notices.set(id, { id, line: printable(line) })
   const checked = new WeakSet<Member>()
-  /** Of each rank, without `pool` members and children. */
-  const latest = new Map<Member['rank'], Member>()
+  /** Without `pool` members and children. */
+  const seenRanks = new Set<Member['rank']>()
   const check = (member: Member, supervisor: Member | undefined): void => {
     const { origin } = member.unpack()
-    const [open, before] = [openOf(member), latest.get(member.rank)]
-    latest.set(member.rank, member)
-    const isDecided = before !== undefined || origin.rank === 0
+    const open = openOf(member)
+    const isDecided = seenRanks.has(member.rank) || origin.rank === 0
+    seenRanks.add(member.rank)
     for (const part of isDecided ? (['project', 'name'] as const) : []) {
       if ([undefined, session.last[part]].includes(open[part])) continue
       tell(
@@ -52,9 +48,6 @@ export function overruledMetadata(state: State, session: Pick<Session, 'last' | 
         `the run keeps its ${part} '${session.last[part]}', so '${open[part]}' from init() is ignored`,
       )
     }
-    const configs = [open, before && openOf(before)].map((one) => one?.config)
-    if (!configs.includes(undefined) && !isDeepStrictEqual(configs[0], configs[1]))
-      tell('config', OTHER_CONFIG)
     const { node, dir } = supervisor?.unpack().origin ?? origin
     if (node === origin.node && dir !== origin.dir) {
       tell(

@@ -19,6 +19,7 @@ import { differentNames, overruledMetadata, redactions } from './metadata-notice
 import type { AggregatorOptions } from './options.ts'
 import type { Part } from './part.ts'
 import type { PartsContext } from './parts-context.ts'
+import { replacementNotices } from './replacement-notices.ts'
 import { Storage } from './storage.ts'
 import { Versions } from './versions.ts'
 
@@ -56,6 +57,7 @@ export class Parts {
       this.diagnosis ?? {},
       { notices: history },
       newGaps(context),
+      replacementNotices(state, uploader ? run : dir),
       differentNames(state),
       overruledMetadata(state, context.session),
       redactions(),

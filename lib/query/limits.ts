@@ -61,3 +61,5 @@ export const EDIT_LOCK_MS = 15_000
 export const FOLLOW_ROWS = 32_768
 /** Separate ranges of steps that it reads for one metric. Each takes a pass over the newest entries. */
 export const FOLLOW_RANGES_MAX = 4
+/** Launches in the `replacements` of a status. Each takes a paragraph, and a loop can cause hundreds. */
+export const REPLACEMENTS_SHOWN_MAX = 3

@@ -70,6 +70,10 @@ export interface Bodies {
   open: {
     project?: string; name?: string; key?: string; source: string; config?: Record<string, unknown>
     runtime?: Runtime
+    /** An ID by which a drop-in's script knows the run, if that is not `key`. */
+    alias?: string
+    /** Whether a launcher's restart or a Slurm requeue started the process. Earlier clients omit it. */
+    restarted?: boolean
     /** Whether to continue the run that has `key`. */
     resume?: 'allow' | 'must' | 'never'
     /** The directory of the run whose history before `forkStep` this one starts with. */

@@ -13,10 +13,22 @@ export type { Failure }
 /** Points of JSON: NaN and infinities are strings. */
 export type JsonNumber = number | string | null
 
+/** A launch that logged metrics again from their first step, although it did not resume or restart. */
+export interface Replacement {
+  role: string
+  /** Its number within the role, from 1. */
+  launch: number
+  /** The first of those metrics. */
+  metric: string
+  metricCount: number
+}
+
 /** Replaced by the aggregator in the run directory, read by everybody else. Times are ms since the epoch. */
 export interface RunStatus {
   run: string
   key: string
+  /** Other keys that its ranks have passed, by which a resume finds it. */
+  aliases?: string[]
   project: string
   name: string
   /** Run directory. */
@@ -43,6 +55,8 @@ export interface RunStatus {
   gaps?: string[]
   /** How many of the admitted points the rewinds in force have superseded; absent if none. */
   rewound?: number
+  /** The newest launches that replaced a metric from its first step without resuming; absent if none. */
+  replacements?: Replacement[]
   /** World size of the main role. */
   ranks: number
   /** Main roles first; absent when the run has only fixed ranks of the default role. */

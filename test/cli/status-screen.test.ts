@@ -84,3 +84,10 @@ describe('cells', () => {
     expect(wrapText('', 8)).toEqual([''])
   })
 })
+
+test('the warning about replaced values has a command that can be pasted', () => {
+  const replacements = [{ role: 'eval', launch: 2, metric: 'loss', metricCount: 3 }]
+  const text = linesOf(statusOf(1, 1, { replacements, dir: '/my runs/R' }), 60, 400).join('\n')
+  expect(text).toMatch(/^replaced +eval launch 2 replaced the values of 'loss' and 2 other metrics from/m)
+  expect(text).toContain("rankzero export --points '/my runs/R'")
+})

@@ -99,7 +99,7 @@ it('keeps a name that the script sets for a later launch, and reports what it ca
   const { stderr } = await wrap(`N=a ${train} || N=b ${train}\nRANKZERO_NAME=c RANKZERO_DIR=other ${train}`)
   expect(await summaries()).toEqual(['a finished 1', 'c finished 1'])
   expect(stderr).toContain("the run keeps its name 'a', so 'b' from init() is ignored")
-  expect(stderr).toContain('a launch continues this run with another config')
+  expect(stderr).toContain("launch 2 replaced the values of 'x'")
   expect(stderr).toContain('this launch starts a new run, because it has another project, name or key')
   expect(stderr).toContain(`not in ${join(place.root, 'other')}`)
 })

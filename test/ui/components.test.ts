@@ -58,3 +58,14 @@ it.each([
 ])('the run table shows the hyperparameter %s as %s', (value, label) => {
   expect(shortParamLabel(value, 'params.x')).toBe(label)
 })
+
+it('warns of replaced values on the page of a run', async () => {
+  const { Replacements } = await vi.importActual<{ Replacements: Component }>(
+    '../../lib/ui/page/replacements.tsx',
+  )
+  const replacements = [{ role: 'default', launch: 2, metric: 'loss', metricCount: 1 }]
+  expect(textOf(Replacements({ status: { run: 'R', replacements } }))).toMatch(
+    /^launch 2 replaced the values of 'loss' from .* name or config .* rankzero export --points R$/,
+  )
+  expect(textOf(Replacements({ status: { run: 'R' } }))).toBe('')
+})

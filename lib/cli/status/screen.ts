@@ -18,6 +18,7 @@ export interface Size { rows: number; columns: number }
 /** They come first, in this order. */
 const FIRST = [
   'run', 'state', 'fault', 'refused', 'to do', 'findings', 'health', 'failed', 'damaged', 'ranks', 'points',
+  'replaced',
 ]
 /** With ranks there are always some metrics: an empty line, the head, two of them. */
 const METRIC_LINES_MIN = 4

@@ -1,5 +1,6 @@
 import { brief, count, plural } from '../../base/terminal.ts'
 import { howItFailed, whoStopped } from '../../record/failure-text.ts'
+import { replacementText } from '../../record/replacements.ts'
 import { omissionText } from '../../record/omissions.ts'
 import type {
   BackendStatus, BooksStatus, ClockStatus, Failure, MemberStatus, MetricStatus, NodeStatus,
@@ -121,6 +122,8 @@ function troubleFields(status: ShownStatus): Field[] {
     ...status.incomplete === undefined ? [] : [['copy', style('red', status.incomplete)] satisfies Field],
     ...status.missingAssets === undefined ? [] : [['copy', status.missingAssets] satisfies Field],
     ...(status.gaps ?? []).map((what): Field => ['gap', style('red', what)]),
+    ...(status.replacements ?? []).map((one): Field =>
+      ['replaced', style('yellow', replacementText(one, status.bucket ? status.run : status.dir))]),
     ...(status.damages ?? []).map((what): Field => ['damaged', style('red', what)]),
     ...[elsewhere(status.members, status.dir) ?? []].flat().map((text): Field => ['elsewhere', text]),
     ...(status.fault === null ? [] : [['fault', style('red', status.fault)] satisfies Field]),

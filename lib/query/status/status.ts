@@ -35,6 +35,7 @@ import { damagesOf } from './damages.ts'
 import { gapsOf } from './gaps.ts'
 import { goodputField } from './goodput.ts'
 import { omissionsAt } from './omissions.ts'
+import { replacementsOf } from './replacements.ts'
 import { versionBooksOf } from '../streams/version-reader.ts'
 import { gapsBetween, type Lifetime } from '../../record/duration.ts'
 
@@ -81,7 +82,7 @@ export interface StatusContext {
   term: number
   startedAt: number
   endedAt: number | null
-  session: Readonly<SessionNote>
+  session: Readonly<SessionNote & Pick<RunStatus, 'aliases'>>
   agents: readonly Agent[]
   health: HealthStatus
   outboxes: readonly OutboxView[]
@@ -126,7 +127,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
   return {
     run, key: session.key, project: session.project, name: beside.name ?? session.name,
     dir, host: hostname(), term, state: session.state, status: session.status ?? settled?.status ?? null,
-    reason: session.reason, fault: fault || null,
+    reason: session.reason, fault: fault || null, ...session.aliases?.[0] && { aliases: session.aliases },
     ...damages.length === 0 ? {} : { damages }, ranks: largestWorldSize(state.roster, state.timeline),
     ledger: { entries: state.pos, inode: inodeOf(ledgerPath(dir)), stamp: stampOf(ledgerPath(dir)) },
     ...launchViews(state.timeline), ...continuationsOf(state), ...stageOf(state), ...historyFields(state),
@@ -173,11 +174,15 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
   }
 }
 
-function historyFields(state: State): Pick<RunStatus, 'gaps' | 'rewound'> {
+function historyFields(state: State): Pick<RunStatus, 'gaps' | 'rewound' | 'replacements'> {
   const gaps = gapsOf(state)
   const rewound = [...state.timeline.inForce.values()].flat()
     .reduce((sum, { resolved }) => sum + (resolved?.cut.points ?? 0), 0)
-  return { ...gaps.length > 0 && { gaps }, ...rewound > 0 && { rewound } }
+  const replacements = replacementsOf(state)
+  return {
+    ...gaps.length > 0 && { gaps }, ...rewound > 0 && { rewound },
+    ...replacements.length > 0 && { replacements },
+  }
 }
 
 function omittedField({ archives: { all } }: State): Pick<RunStatus, 'omitted'> {

@@ -7,7 +7,7 @@ import { failedMembers } from '../../session/core-status.ts'
 import { booksOf, totalOf } from '../accounting/books.ts'
 import { groupBy } from '../group-by.ts'
 import { ARCHIVED_FAILURES_MAX } from '../limits.ts'
-import type { Member } from '../model.ts'
+import type { Launch, Member } from '../model.ts'
 import { roleOf } from './roles.ts'
 import type { EventView } from '../types.ts'
 import { lifetimeOf, memberEnd, memberView, seenOf } from '../views.ts'
@@ -37,6 +37,8 @@ export interface ArchiveSummary {
   /** The first failures of each launch, and how many others there were. */
   failures: { origin: Origin; end: MemberEnd }[]
   otherFailures: number
+  /** See `freshLaunchesOf`. Absent if there are none, as in all runs of earlier clients. */
+  freshLaunches?: Launch[]
 }
 
 /** What the supervisors have reported, and the members that it may be about. */
@@ -60,6 +62,7 @@ export function summaryOf(
   const supervisors = members.filter((one) => one.unpack().origin.role === 'supervisor')
   const asker = workers.find((one) => asksForName(one.unpack().open))
   const { exits, ...failures } = failuresOf(new Set(own), context)
+  const freshLaunches = freshLaunchesOf(own)
   const summary = {
     workers: new Map(
       [...groupBy(own, (one) => roleOf(one.unpack().origin))].map(([role, all]) => [role, all.length]),
@@ -72,8 +75,19 @@ export function summaryOf(
     opens: workers.filter((one) => one.unpack().open !== null).length,
     asked: asker === undefined ? null : { index: asker.index, open: asker.unpack().open! },
     ...failures,
+    ...(freshLaunches.length > 0 && { freshLaunches }),
   }
   return { summary, exits }
+}
+
+/** The launches known not to be restarts. A node that joins an elastic job is unaware of the restart. */
+export function freshLaunchesOf(members: readonly Member[]): Launch[] {
+  return [...new Set(members.map(({ launch }) => launch))].flatMap((launch) => {
+    if (launch?.kind !== 'ranks') return []
+    const ranks = launch.members.filter(({ isChild, isInherited }) => !isChild && !isInherited)
+    const restarted = ranks.map((one) => one.unpack().open?.['restarted'])
+    return restarted.includes(false) && !restarted.includes(true) ? launch : []
+  })
 }
 
 export const turnsOf = (members: readonly Member[]): number =>

@@ -15,6 +15,7 @@ import { Findings } from './findings.tsx'
 import { MediaSections } from './media.tsx'
 import { Overview } from './overview.tsx'
 import { Ranks } from './ranks.tsx'
+import { Replacements } from './replacements.tsx'
 import { RunActions } from './run-actions.tsx'
 import { metricsOf, Sections, systemMetricsOf } from './sections.tsx'
 import { Rows } from './series.ts'
@@ -60,6 +61,7 @@ export function RunPage({ id }: { id: string }): JSX.Element {
     <main class="run">
       <div class="run-top">
         <Heading run={run} verdict={headlineOf(run, status)} ranks={ranksOfAllRoles(status ?? run)} />
+        {status !== null && <Replacements status={status} />}
         {status !== null && <Findings status={status} />}
         {status !== null && <Strip status={status} rows={rows} />}
       </div>
