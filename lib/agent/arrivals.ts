@@ -8,7 +8,9 @@
 import { hostname } from 'node:os'
 import { wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
-import { listJournals, openReader, procStart, type JournalReader } from '../journal/index.ts'
+import {
+  listJournals, listStandbys, openReader, procStart, type JournalReader, type Standby,
+} from '../journal/index.ts'
 import { SCAN_INTERVAL_MS } from './limits.ts'
 import type { Origin } from '../record/index.ts'
 import type { Notes } from './notes.ts'
@@ -34,6 +36,7 @@ export class Arrivals {
   readonly #supervisors = new Map<string, Origin>()
   #lookedAt = -Infinity
   #lookedFor = ''
+  #standbys: { at: number; all: Standby[] } = { at: -Infinity, all: [] }
 
   constructor(options: ArrivalsOptions) {
     this.#options = options
@@ -64,6 +67,17 @@ export class Arrivals {
     // Without a heartbeat, the owner of a journal that waits for its turn would start another agent.
     for (const reader of [...this.#waiting.values()].flat()) orElse(undefined, () => reader.beat(wallMs()))
     return this.#waiting.size > 0
+  }
+
+  /** Whether `parent` has a standby journal that is still to be taken, or that `isJoining`. */
+  hasStandby(parent: Origin, now: number, isJoining: (instance: string) => boolean): boolean {
+    // The last scan may precede the parent's death. One listing serves all ranks that end in a round.
+    if (this.#standbys.at !== now) {
+      this.#standbys = { at: now, all: this.#options.directories.flatMap(listStandbys) }
+    }
+    const waiting = this.#waiting.get(parent.meeting) ?? []
+    return this.#standbys.all.filter((one) => one.parent === parent.instance).some(({ path, instance }) =>
+      !this.#seen.has(path) || waiting.some((reader) => reader.path === path) || isJoining(instance))
   }
 
   /** The runs with journals that nobody has taken, oldest first. */

@@ -179,7 +179,8 @@ export class Shift {
       this.#uplink, this.#seeker, adopter, notes, options.exitTimeoutMs, start)
     this.#drain = new Drain({
       feeds, uplink: this.#uplink, deaths: this.#deaths, spool: this.#spool, notes, overflowCap,
-      mayEnd: (feed, at) => !this.#isAwaited(feed, at) && this.#uplink.flushProbes(at),
+      mayEnd: (feed, at) =>
+        !this.#isAwaited(feed, at) && !this.#hasStandby(feed, at) && this.#uplink.flushProbes(at),
     })
   }
 
@@ -187,6 +188,12 @@ export class Shift {
     if (feed.origin.role !== 'worker' || this.#termAt !== null) return false
     return this.#provenance.isAwaited(now, this.#system.isHeard) || this.#artifacts.isAwaited(feed, now)
       || this.#courier.isAwaited(feed, now)
+  }
+
+  /** The run may end with this worker, so its standby journal must join the run first, or be deleted. */
+  #hasStandby({ origin, isForeign }: Feed, now: number): boolean {
+    return origin.role === 'worker' && !isForeign && this.#arrivals.hasStandby(origin, now, (instance) =>
+      ['new', 'greeted'].includes(this.#uplink.core.stateOf(instance)))
   }
 
   /** The supervisor prints it, or else the next rank that exits. */

@@ -19,7 +19,7 @@ export { ApartMark, markApart, markConflict } from './apart.ts'
 export { ackedIn } from './owner-header.ts'
 export { isInMemory, pendingDirs, shmDir } from './place.ts'
 export { bootId, networkNamespace, pidNamespace, procStart } from './process.ts'
-export { listJournals, openReader } from './reader.ts'
+export { isStandby, listJournals, listStandbys, openReader, type Standby } from './reader.ts'
 export type { Hole, JournalReader, JournalWriter } from './types.ts'
 
 /** 128 random bits, 32 hex digits. */

@@ -7,7 +7,7 @@
  * Only the holder of the agent's lock may call what writes. It keeps no copy of records.
  */
 import { closeSync, existsSync, fstatSync, readSync, readdirSync, writeSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { monotonicMs, wallMs } from '../base/clock.ts'
 import { RankzeroError, errnoOf, messageOf } from '../base/errors.ts'
 import { openOwn, whyNotOurs } from '../base/files.ts'
@@ -27,10 +27,11 @@ import type { Counters, Hole, JournalReader } from './types.ts'
 
 /** Marks closer than this (bytes) are merged: a trim rounds down to a mark. */
 const MARK_BYTES = 4096
+const STANDBY = /^([0-9a-f]{32})\.standby-([0-9a-f]{32})\.jnl$/
 
 /**
  * Paths of the journals in a directory; [] when there is none, or it is not ours alone (`refused` hears why).
- * Takes away what a killed init() left half made.
+ * Takes away what a killed init() left half made. A standby journal is listed only once its owner is gone.
  */
 export function listJournals(dir: string, refused: (why: string) => void = () => {}): string[] {
   const why = whyNotOurs(dir)
@@ -38,15 +39,51 @@ export function listJournals(dir: string, refused: (why: string) => void = () =>
     refused(why)
     return []
   }
-  let names: string[]
+  const names = namesIn(dir)
+  sweep(dir, names)
+  const journals = names.filter((name) => /^[0-9a-f]{32}\.jnl$/.test(name)).sort()
+  // Last, so that each joins the run after its parent.
+  const standbys = names.filter((name) => STANDBY.test(name) && isReleased(join(dir, name)))
+  return [...journals, ...standbys].map((name) => join(dir, name))
+}
+
+export interface Standby {
+  path: string
+  instance: string
+  /** The instance of the same process whose run it joins. */
+  parent: string
+}
+
+export const isStandby = (path: string): boolean => STANDBY.test(basename(path))
+
+/** The standby journals in a directory, including those of live owners. */
+export function listStandbys(dir: string): Standby[] {
+  return (whyNotOurs(dir) === null ? namesIn(dir) : []).flatMap((name) => {
+    const [, instance, parent] = STANDBY.exec(name) ?? []
+    return instance === undefined || parent === undefined ? [] : [{ path: join(dir, name), instance, parent }]
+  })
+}
+
+function namesIn(dir: string): string[] {
   try {
     // Asked twice a second of directories that seldom exist, and an exception costs more than asking.
-    names = existsSync(dir) ? readdirSync(dir) : []
+    return existsSync(dir) ? readdirSync(dir) : []
   } catch {
     return []
   }
-  sweep(dir, names)
-  return names.filter((name) => /^[0-9a-f]{32}\.jnl$/.test(name)).sort().map((name) => join(dir, name))
+}
+
+function isReleased(path: string): boolean {
+  let reader: JournalReader | undefined
+  try {
+    reader = openReader(path)
+    return !reader.ownerAlive() && existsSync(path)
+  } catch (error) {
+    // The caller reports damage. After any other error, the owner may still be alive.
+    return error instanceof RankzeroError && error.code === 'DAMAGED'
+  } finally {
+    reader?.close()
+  }
 }
 
 /**

@@ -24,7 +24,7 @@ import { heartbeatMs, worldSizeOf } from '../core-pace.ts'
 import type { Target } from '../discovery/core-seek.ts'
 import { UplinkCore, type UplinkEffect, type UplinkEvent } from './core-uplink.ts'
 import type { Feed } from '../feed.ts'
-import { markConflict } from '../../journal/index.ts'
+import { isStandby, markConflict } from '../../journal/index.ts'
 import type { Notes } from '../notes.ts'
 import type { Probes } from '../probes/probes.ts'
 import type { Seeker } from '../discovery/seek.ts'
@@ -117,8 +117,8 @@ export class Uplink {
   found(feed: Feed, dead: boolean): void {
     this.openRanks = null
     const { instance, origin: { role, rank, pool, startedAt } } = feed
-    // A pool process succeeds nobody, so it need not wait for the end of an earlier one.
-    const hasRank = role === 'worker' && pool !== true
+    // A pool process or standby journal succeeds nobody, so it need not wait for the end of an earlier one.
+    const hasRank = role === 'worker' && pool !== true && !isStandby(feed.reader?.path ?? '')
     this.#do({ type: 'found', instance, rank: hasRank ? rank : -1, startedAt, dead })
   }
 

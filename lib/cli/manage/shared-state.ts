@@ -2,7 +2,7 @@
 import { existsSync, lstatSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { whyNotOurs } from '../../base/files.ts'
-import { openReader, pendingDirs, shmDir } from '../../journal/index.ts'
+import { listStandbys, openReader, pendingDirs, shmDir } from '../../journal/index.ts'
 import { journalName } from '../../journal/place.ts'
 import { readBacklog } from '../../launch/backlog.ts'
 import type { Undelivered } from '../../launch/core-backlog.ts'
@@ -71,7 +71,8 @@ function removeBacklog({ backlog, pending }: SharedState): void {
   for (const { origin } of backlog) {
     for (const place of [shmDir(process.env), ...pending]) {
       removeEntries(join(place, origin.meeting), (name) => name.startsWith(`${origin.instance}.`))
-      const journal = join(place, journalName(origin.instance))
+      const standby = listStandbys(place).find(({ instance }) => instance === origin.instance)
+      const journal = standby?.path ?? join(place, journalName(origin.instance))
       if (!existsSync(journal)) continue
       const reader = openReader(journal)
       try {

@@ -17,6 +17,7 @@ from ._base.messages import say_once
 from ._logger import start, trainings
 from ._logger.checkpoints import TrainerCheckpoints, restored_by_trainer
 from ._logger.deferred_run import DeferredRun
+from ._logger.standby import StandbyRun
 from .types import Run
 
 __all__ = ["RankzeroCallback"]
@@ -145,6 +146,8 @@ def _batch_size_search() -> Any:
 def _log(values: Dict[str, Any], step: int, is_outside_training: bool, validates: bool, run: Run) -> None:
     """An evaluation outside the training loop gets other names where it would replace a value."""
     known = _evaluated.setdefault(run, set())
+    if isinstance(run, StandbyRun):
+        known.update(_evaluated.get(run.parent, ()))
     names = [name for name in values if is_outside_training or not name.startswith("train/")]
     prefixes = chain(("", "final/"), ("final-%d/" % nth for nth in count(2)))
     # An earlier job may have validated this step.
@@ -152,7 +155,7 @@ def _log(values: Dict[str, Any], step: int, is_outside_training: bool, validates
         known.update((name, step) for name in names if name.startswith("eval/"))
     free = (one for one in prefixes if all((one + name, step) not in known for name in names))
     prefix = next(free) if is_outside_training else ""
-    if prefix:
+    if prefix and not isinstance(run, StandbyRun):
         why = "step %d has a value already, so this evaluation is logged as %s" % (step, prefix + names[0])
         say_once("transformers", names[0], why)
     known.update((prefix + name, step) for name in names)

@@ -5,7 +5,6 @@ Invariants: values logged before are counted as lost, per metric, and reported i
 wait, within LATE_BYTES_MAX, and come first. A look may wait for a disk: it is made by the run's thread, not
 within the lock of log(); the one before the end asks only disks that answered the last time.
 """
-import os
 from threading import Lock
 from time import monotonic
 from typing import Any, Callable, Dict, List, Optional, Set, Tuple
@@ -13,7 +12,6 @@ from typing import Any, Callable, Dict, List, Optional, Set, Tuple
 from .._base.bounded_io import answers
 from .._base.format import Kind, json_bytes
 from .._base.limits import LATE_BYTES_MAX, LATE_RETRY_MS
-from .._base.process import remove_file
 from ..errors import RankzeroError
 from .files import JournalOptions, Place, find_place, nowhere
 from .writer import Journal, now_ms
@@ -109,5 +107,4 @@ class LateJournal(Journal):
 def _discard(place: Place) -> None:
     """Found too late: nobody is to wait for what it would deliver."""
     place.release()
-    remove_file(place.path)
-    remove_file(os.path.splitext(place.path)[0] + ".lock")
+    place.remove()

@@ -40,6 +40,8 @@ class JournalOptions(NamedTuple):
     ring_bytes: int = RING_BYTES
     say: Callable[[str], None] = lambda line: None
     """Told once for each place that another user could write in, which is passed over."""
+    is_standby: bool = False
+    """The agent reads it only once it is closed or its owner is dead."""
 
 
 class Place(NamedTuple):
@@ -64,6 +66,11 @@ class Place(NamedTuple):
         if self.map is None:
             return self.fd < 0 or os.fstat(self.fd).st_nlink > 0
         return os.path.exists(self.path)
+
+    def remove(self) -> None:
+        """Deletes the journal and its lock file."""
+        remove_file(self.path)
+        remove_file(os.path.join(os.path.dirname(self.path), self.instance + ".lock"))
 
     def release(self) -> None:
         """Frees mapping and lock."""
@@ -176,7 +183,8 @@ def _create(
 ) -> Place:
     """`kept`: what the files begin with; of a new journal only the directories."""
     instance: str = o.origin["instance"]
-    path = os.path.join(directory, instance + ".jnl")
+    extension = ".standby-%s.jnl" % o.origin["parent"] if o.is_standby else ".jnl"
+    path = os.path.join(directory, instance + extension)
     lock = os.path.join(directory, instance + ".lock")
     suffix = temporary_suffix()
     mapping: Optional[mmap.mmap] = None

@@ -1,8 +1,7 @@
 """Segments: append-only files of records, made when there is no ring or it is full.
 
 Invariants (docs/contributing/journal.md, "Segments"): n+1 is made only when n will never be written again; a
-failed write leaves no part of a record behind. It never deletes: the agent does, once all of a
-segment is safe elsewhere.
+failed write leaves no part of a record behind. The agent deletes a segment once all of it is safe elsewhere.
 """
 import io
 import os
@@ -132,6 +131,15 @@ class Segments:
         """The agent has deleted the segments whose records are all up to `trimmed`."""
         while self._closed and self._closed[0][0] <= trimmed:
             self.closed_bytes -= self._closed.pop(0)[1]
+
+    def remove(self) -> None:
+        """Deletes all segments of a closed standby journal."""
+        for n in range(1, self._n + 1):
+            paths = (os.path.join(each, segment_name(self._instance, n)) for each in self._directories)
+            # Later directories are on disks, which may hang.
+            path = next(filter(os.path.exists, paths), None)
+            if path is not None:
+                remove_file(path)
 
     def cut(self, used: int) -> None:
         try:

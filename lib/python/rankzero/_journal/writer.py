@@ -3,8 +3,8 @@
 In: values, payloads, layouts. Out: records in the ring, or in segments when there is no ring or it is full.
 Invariants: seq grows by one per record; the commit word is stored last; a definition precedes its values;
 what finds no room is counted, by metric. It takes no lock (recorder.py does), starts no thread and no agent
-and deletes no file. An exception that a signal handler raises in the middle of a call is made good by
-recover().
+and deletes no file that an agent reads. An exception that a signal handler raises in the middle of a call is
+made good by recover().
 """
 import struct
 from time import monotonic, time_ns
@@ -191,6 +191,12 @@ class Journal(Placed):
             self._finish_segment()
         self._let_go()
         self._place.release()
+
+    def discard(self) -> None:
+        """Deletes a standby journal. It is closed only afterwards, or the agent could deliver it."""
+        self._place.remove()
+        self.close()
+        self._segments.remove()
 
     def abandon(self) -> None:
         """In a forked child: nothing here is ours. Descriptors are left alone, they hold no lock of ours."""

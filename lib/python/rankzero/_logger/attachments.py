@@ -136,15 +136,27 @@ class Attachments:
         self, source: Any, name: Optional[str], kind: str, step: Optional[int],
         metadata: Optional[Mapping[str, Any]],
     ) -> None:
-        body: Dict[str, Any] = {}
+        if step is None and self._recorder.state._step >= 0:
+            step = self._recorder.state._step
+        body = self.store_asset(source, name, kind, step, metadata, self.note_unlogged)
+        if body is not None:
+            self._submit("asset", Kind.asset, body)
+
+    def store_asset(
+        self, source: Any, name: Optional[str], kind: str, step: Optional[int],
+        metadata: Optional[Mapping[str, Any]], on_failure: Callable[[Any, str], None],
+    ) -> Optional[Dict[str, Any]]:
+        """Copies the content to the store and returns the body of its record, or None after a warning."""
         try:
-            if self._recorder.is_open:
-                if step is None and self._recorder.state._step >= 0:
-                    step = self._recorder.state._step
-                body = asset_body(self._dir, source, name, kind, step, metadata)
+            return asset_body(self._dir, source, name, kind, step, metadata) if self._recorder.is_open else {}
         except Exception as error:
-            self.note_unlogged(name or source, self._fail("asset", error))
-            return
+            on_failure(name or source, self._fail("asset", error))
+            return None
+
+    def record_asset(self, body: Dict[str, Any]) -> None:
+        """Records an asset that was stored earlier, by default at the current step."""
+        if body.get("step") is None and self._recorder.state._step >= 0:
+            body = {**body, "step": self._recorder.state._step}
         self._submit("asset", Kind.asset, body)
 
     def artifact(
@@ -177,13 +189,20 @@ class Attachments:
         return Artifact(run_dir, name, body["step"], body["call"], self._began, repeat)
 
     def use(self, reference: str, project: Callable[[], Optional[str]]) -> Optional[str]:
+        body, path = self.resolve(reference, project)
+        if body is not None:
+            self._submit("use", Kind.artifact, body)
+        return path
+
+    def resolve(
+        self, reference: str, project: Callable[[], Optional[str]]
+    ) -> Tuple[Optional[Dict[str, Any]], Optional[str]]:
+        """Returns the body of the record of `use()`, and its result. Both are None after a warning."""
         try:
-            body, path = use_body(project, self._dir, reference)
+            return use_body(project, self._dir, reference)
         except Exception as error:
             self._fail("use", error)
-            return None
-        self._submit("use", Kind.artifact, body)
-        return path
+            return None, None
 
     def counts(self, what: str, name: Any, step: Any, make: Callable[[], Dict[str, Any]]) -> None:
         """Records a histogram or a confusion matrix."""

@@ -124,6 +124,8 @@ class Lifecycle:
         """The `autolog.Auto` of this process, once PyTorch is imported."""
         self.before_end: List[Callable[[], Any]] = []
         """Called once, while the run still takes records."""
+        self.standby: Optional[Lifecycle] = None
+        """That of the run's `StandbyRun`, which has no thread of its own."""
         self.delivery: Optional[Delivery] = None
         """Set at the end of a run without a supervisor."""
         # An exception that is being handled around init() is no failure: `except ImportError: train()`.
@@ -171,6 +173,8 @@ class Lifecycle:
             self._output.forget()
         if self.autolog is not None:
             self.autolog.leave()
+        if self.standby is not None:
+            self.standby.detach()
         self._recorder.detach()
         self._pending.detach()
         self._shapes.forget()
@@ -194,6 +198,9 @@ class Lifecycle:
                 self._journal.look()
                 self._note_imports()
                 self.report()
+                standby = self.standby
+                if standby is not None:
+                    standby.report()
                 if self._output is not None and not self._ending:
                     self._output.tick()
                 self._recorder.print_warnings()

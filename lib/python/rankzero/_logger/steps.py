@@ -59,6 +59,14 @@ class Steps:
                 self._spans[name] = Span(1)
         return list({self._spans[name] for name in names})
 
+    def copy(self) -> "Steps":
+        """The steps that are taken, for another writer."""
+        copy = Steps()
+        for name, span in list(self._spans.items()):
+            own = copy._spans[name] = Span(1)
+            own.first, own.last = span.first, span.last
+        return copy
+
     def has_any(self, ignored: Container[str] = ()) -> bool:
         return any(name not in ignored for name in list(self._spans))
 
