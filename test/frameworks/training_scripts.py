@@ -1,6 +1,7 @@
 """What precedes, follows and repeats a training. A model's loss is its number `n`, plus its input."""
 
 import os
+import signal
 import sys
 
 import torch
@@ -51,6 +52,18 @@ def lightning_baselines():
         trainer(RankzeroLogger()).test(make(n), data, verbose=False)
 
 
+def lightning_killed():
+    from rankzero.lightning import RankzeroLogger
+
+    make, trainer, data = lightning_parts()
+    for n in (1, 2):
+        logger = RankzeroLogger()
+        logger.experiment.asset(__file__, "fold%d" % n)
+        trainer(logger).fit(make(n), data)
+    trainer(logger).validate(make(2), data, verbose=False)
+    os.kill(os.getpid(), signal.SIGKILL)
+
+
 def lightning_resume(tracker, n):
     from lightning.pytorch import callbacks, loggers
 
@@ -99,6 +112,22 @@ def transformers_resume(tracker, n):
     options = {"report_to": tracker.replace("comet", "comet_ml"), "save_steps": 3, "run_name": "one"}
     trainer = new_trainer(int(n), None, stop=5, max_steps=4 if n == "2" else 9, **options)
     trainer.train(resume_from_checkpoint=n == "2")
+
+
+def accelerate_folds():
+    """The first tracker has three folds, and a second one the last."""
+    import rankzero
+    from accelerate import Accelerator
+    from rankzero.accelerate import RankzeroTracker
+
+    for folds in ((1, 2, 3), (4,)):
+        accelerator = Accelerator(log_with=RankzeroTracker(), cpu=True)
+        for n in folds:
+            accelerator.init_trackers("project", config={"n": n} if n == 2 else None)
+            accelerator.log({"train/loss": n})
+            rankzero.log({"own": n + accelerator.process_index})
+            accelerator.end_training()
+            accelerator.log({"test": n})
 
 
 def accelerate_resume(tracker, n):

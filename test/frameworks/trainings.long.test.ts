@@ -1,7 +1,7 @@
 /** Evaluations around a training, and resumes through another tracker's integration. */
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { ofNewest, type Scripts } from './kit.ts'
+import { ofEachAge, ofNewest, type Scripts } from './kit.ts'
 
 const SCRIPTS = join(import.meta.dirname, 'training_scripts.py')
 
@@ -26,6 +26,43 @@ ofNewest('lightning', (scripts) => {
       .runs()
       .map((run) => place.picture(run)!.params.map(({ key, value }) => `${key}${String(value)}`))
     expect(params.map((one) => one.sort().join()).sort()).toEqual(['fold1,n1', 'fold2,n2', 'n3'])
+  })
+
+  it('a kill keeps the score of a loaded model, and each fold has its file', async () => {
+    const place = scripts()
+    const { code, stderr } = await place.run(['run', '--', place.python, SCRIPTS, 'lightning_killed'])
+    expect(code, stderr).toBe(137)
+    expect(curves(place, ['train/loss', 'val'])).toEqual([
+      [[1], []],
+      [[2], [2]],
+    ])
+    for (const run of place.runs()) {
+      const { params, assets } = place.status(run)
+      expect(assets?.newest).toMatchObject([{ name: `fold${String(params[0]?.value)}` }])
+    }
+  })
+})
+
+ofEachAge('accelerate', (scripts) => {
+  it('a reused tracker starts one run per fold', async () => {
+    const place = scripts()
+    await place.supervised([], [place.python, SCRIPTS, 'accelerate_folds'])
+    expect(curves(place, ['train/loss', 'own', 'test'])).toEqual([1, 2, 3, 4].map((n) => [[n], [n], [n]]))
+  })
+})
+
+ofNewest('accelerate', (scripts) => {
+  it('with two ranks, only a new tracker starts a run', async () => {
+    const place = scripts()
+    const { stderr } = await place.supervised([], place.torchrun(2, SCRIPTS, 'accelerate_folds'))
+    expect(stderr.match(/Create a new RankzeroTracker/g)).toHaveLength(1)
+    expect(curves(place, ['train/loss', 'own'])).toEqual([
+      [
+        [1, 2, 3],
+        [1.5, 2.5, 3.5],
+      ],
+      [[4], [4.5]],
+    ])
   })
 })
 

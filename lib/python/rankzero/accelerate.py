@@ -5,15 +5,26 @@ accelerate calls trackers on the main process only, whatever they say; what othe
 they log by `rankzero.log()`, which is why the run is open on all of them.
 """
 
+import sys
+from functools import lru_cache
+from types import FrameType
 from typing import Any, Dict, Mapping, Optional
 from weakref import WeakSet
 
+from accelerate import Accelerator
 from accelerate.tracking import GeneralTracker
 
+from ._base.messages import say_once
+from ._base.patches import replace
 from ._logger import trainings
-from .types import Run
+from .types import Run, SilentRun
 
 __all__ = ["RankzeroTracker"]
+
+REUSED = (
+    "only rank 0 sees this call, so the next training stays in the same run and may replace its values. "
+    "Create a new RankzeroTracker and Accelerator on every rank for each fold"
+)
 
 _finished: "WeakSet[Run]" = WeakSet()
 
@@ -22,7 +33,8 @@ class RankzeroTracker(GeneralTracker):  # type: ignore[misc]
     """A tracker for Hugging Face Accelerate: `Accelerator(log_with=RankzeroTracker("digits"))`.
 
     Accelerate calls trackers on the main process only. The run is active on every rank, so use
-    `rankzero.log()` for per-rank values. After `end_training()`, the next tracker gets a new run.
+    `rankzero.log()` for per-rank values. After `end_training()`, the next tracker gets a new run. In a
+    single process, so does the next `init_trackers()`.
 
     Args:
         project: The project that the run belongs to.
@@ -35,18 +47,50 @@ class RankzeroTracker(GeneralTracker):  # type: ignore[misc]
 
     def __init__(self, project: Optional[str] = None, **init: Any) -> None:
         super().__init__()
-        options = {"project": project, **init}
+        options = self._options = {"project": project, **init}
         run = trainings.join(options, "training")
         self._run = trainings.begin(options) if run in _finished else run
+        self._lists: Dict[int, Any] = {}
+        """By ID, each `Accelerator.trackers` that this tracker was found in."""
+        if run.rank > 0:
+            _finish_on_all_ranks()
 
     @property
     def tracker(self) -> Run:
         return self._run
 
+    def start(self) -> None:
+        """Called by `init_trackers()`."""
+        self._follow(sys._getframe(1), is_start=True)
+
+    def _follow(self, caller: FrameType, is_start: bool = False) -> None:
+        """Starts the next run if `init_trackers()` has been called since `end_training()`.
+
+        Each such call adds this tracker to the accelerator's list again, so every value would be logged once
+        more. In versions of Accelerate without `start()`, that list is the only sign of the call.
+        """
+        is_accelerate = caller.f_globals.get("__name__") == Accelerator.__module__
+        trackers = getattr(caller.f_locals.get("self"), "trackers", None) if is_accelerate else None
+        if isinstance(trackers, list):
+            repeats = [at for at, one in enumerate(trackers) if one is self][1:]
+            # The caller's loop is at the first entry, so it skips no other tracker.
+            for at in reversed(repeats):
+                del trackers[at]
+            is_start = is_start or bool(repeats) or id(trackers) not in self._lists
+            self._lists[id(trackers)] = trackers
+        if not is_start or self._run not in _finished:
+            return
+        if self._run.world_size == 1:
+            self._run = trainings.begin(self._options)
+        elif not isinstance(self._run, SilentRun):
+            say_once("accelerate", "init_trackers() after end_training()", REUSED)
+
     def store_init_configuration(self, values: Mapping[str, Any]) -> None:
+        self._follow(sys._getframe(1))
         self._run.params(dict(values))
 
     def log(self, values: Mapping[str, Any], step: Optional[int] = None, **_: Any) -> None:
+        self._follow(sys._getframe(1))
         numbers: Dict[str, Any] = {
             name: value for name, value in values.items() if not isinstance(value, str)
         }
@@ -56,5 +100,20 @@ class RankzeroTracker(GeneralTracker):  # type: ignore[misc]
 
     def finish(self) -> None:
         """The run ends with its process, and knows itself how."""
+        self._follow(sys._getframe(1))
         _finished.add(self._run)
         trainings.hold(self._run)
+
+
+@lru_cache(maxsize=None)
+def _finish_on_all_ranks() -> None:
+    """Accelerate calls `finish()` only on rank 0, whose next tracker would start a run without the others."""
+    original = Accelerator.end_training
+
+    def end_training(self: Any, *args: Any, **kwargs: Any) -> Any:
+        for tracker in getattr(self, "log_with", None) or ():
+            if isinstance(tracker, RankzeroTracker):
+                tracker.finish()
+        return original(self, *args, **kwargs)
+
+    replace(Accelerator, "end_training", end_training)
