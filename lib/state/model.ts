@@ -260,6 +260,8 @@ export class Member {
   readonly startedAt: number
   /** It logs for the rank of its parent, and has none of its own. */
   readonly isChild: boolean
+  /** A child in its parent's own process: a standby journal. Otherwise absent, as in earlier snapshots. */
+  declare isStandby?: true
   /** A fork has copied its values from the parent run. */
   readonly isInherited: boolean
   /** A client from before `Origin.rewindRules` wrote its records (rewinds/old-rules.ts). */

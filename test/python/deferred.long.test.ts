@@ -28,7 +28,9 @@ function contentOf(place: WheelPlace, run: string, ranks: number): [string, stri
   const { name, params, summary = [], others = [], tags = [], assets, artifacts } = place.status(run)
   const rows = place.rows(run)
   expect(rows).toMatchObject(rows.map(() => ({ count: ranks })))
-  expect(place.audit(run)).toMatchObject({ balanced: true })
+  const audit = place.audit(run)
+  // The shards of a version are matched by attempt, so a standby journal must not count as one.
+  expect(audit).toMatchObject({ balanced: true, ranks: audit.ranks.map(() => ({ attempt: 1 })) })
   const content = [
     ...rows.map(({ metric, step, value }) => `${metric}@${step}=${value}`).sort(),
     ...[...params, ...summary, ...others].map(({ key, value }) => `${key}=${String(value)}`),

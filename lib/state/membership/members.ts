@@ -75,6 +75,8 @@ export class Members {
     if (origin.role === 'supervisor' && this.isOriginal(origin)) this.namedRole ??= origin.jobRole ?? null
     const seat = origin.role === 'agent' ? this.node(origin) : rank
     const member = new Member(this.list.length, body, at, this.clock(body), rank, seat)
+    const parent = member.isChild ? this.byInstance.get(origin.parent ?? '')?.unpack().origin : undefined
+    if (parent?.pid === origin.pid && parent.procStart === origin.procStart) member.isStandby = true
     member.clock.members.push(member)
     this.list.push(member)
     this.recent.push(member)
@@ -241,12 +243,13 @@ function renumber(rank: Rank): void {
   for (const shape of rank.slots.keys()) shape.ordered = null
 }
 
-/** A fork counts its own attempts from 1. */
+/** A fork counts its own attempts from 1. A standby journal is no further attempt. */
 export function attemptOf(member: Member): number {
   const lives = member.seat?.lives ?? [member]
   const isMixed = (member.seat?.inherited ?? 0) > 0
-  return (isMixed ? lives.filter((life) => isInherited(life) === isInherited(member)) : lives)
-    .lastIndexOf(member) + 1
+  const own = isMixed ? lives.filter((life) => isInherited(life) === isInherited(member)) : lives
+  const at = own.lastIndexOf(member)
+  return own.reduce((attempts, life, i) => i <= at && !life.isStandby ? attempts + 1 : attempts, 0)
 }
 
 export const isInherited = (member: Member): boolean => member.isInherited
