@@ -70,7 +70,7 @@ export interface Bodies {
   open: {
     project?: string; name?: string; key?: string; source: string; config?: Record<string, unknown>
     runtime?: Runtime
-    /** An ID by which a drop-in's script knows the run, if that is not `key`. */
+    /** The ID by which a drop-in's script knows the run. */
     alias?: string
     /** Whether a launcher's restart or a Slurm requeue started the process. Earlier clients omit it. */
     restarted?: boolean
@@ -240,6 +240,8 @@ export interface Origin {
   errorFile?: string
   /** A worker of `multiprocessing.Pool`, whose ordinary end is a SIGTERM from its parent. */
   terminable?: true
+  /** A standby journal of `parent` (docs/contributing/journal.md), and no process of its own. */
+  standby?: true
   /** Its calls of `resume()` and `load_state_dict()` follow today's rules. Absent for earlier clients. */
   rewindRules?: 3
   /** Absent if the process did not look up a run to continue. */

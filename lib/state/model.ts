@@ -260,7 +260,7 @@ export class Member {
   readonly startedAt: number
   /** It logs for the rank of its parent, and has none of its own. */
   readonly isChild: boolean
-  /** A child in its parent's own process: a standby journal. Otherwise absent, as in earlier snapshots. */
+  /** See `Origin.standby`. Otherwise absent, as in earlier snapshots. */
   declare isStandby?: true
   /** A fork has copied its values from the parent run. */
   readonly isInherited: boolean

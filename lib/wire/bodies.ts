@@ -42,6 +42,7 @@ export const originSchema: z.ZodMiniType<Origin> = z.object({
   localWorldSize: z.optional(z.nullable(whole)),
   launch: z.optional(text),
   errorFile: z.optional(text),
+  standby: z.optional(z.literal(true)),
   terminable: z.optional(z.literal(true)),
   rewindRules: z.optional(z.literal(3)),
   follows: z.optional(z.object({ jobs: whole, processes: whole })),

@@ -75,8 +75,7 @@ export class Members {
     if (origin.role === 'supervisor' && this.isOriginal(origin)) this.namedRole ??= origin.jobRole ?? null
     const seat = origin.role === 'agent' ? this.node(origin) : rank
     const member = new Member(this.list.length, body, at, this.clock(body), rank, seat)
-    const parent = member.isChild ? this.byInstance.get(origin.parent ?? '')?.unpack().origin : undefined
-    if (parent?.pid === origin.pid && parent.procStart === origin.procStart) member.isStandby = true
+    if (origin.standby === true) member.isStandby = true
     member.clock.members.push(member)
     this.list.push(member)
     this.recent.push(member)

@@ -40,8 +40,6 @@ class JournalOptions(NamedTuple):
     ring_bytes: int = RING_BYTES
     say: Callable[[str], None] = lambda line: None
     """Told once for each place that another user could write in, which is passed over."""
-    is_standby: bool = False
-    """The agent reads it only once it is closed or its owner is dead."""
 
 
 class Place(NamedTuple):
@@ -183,7 +181,7 @@ def _create(
 ) -> Place:
     """`kept`: what the files begin with; of a new journal only the directories."""
     instance: str = o.origin["instance"]
-    extension = ".standby-%s.jnl" % o.origin["parent"] if o.is_standby else ".jnl"
+    extension = ".standby-%s.jnl" % o.origin["parent"] if o.origin.get("standby") else ".jnl"
     path = os.path.join(directory, instance + extension)
     lock = os.path.join(directory, instance + ".lock")
     suffix = temporary_suffix()

@@ -43,10 +43,10 @@ def open_standby(parent: WorkerRun) -> Optional[StandbyRun]:
         return None  # The parent has no journal either, and has warned.
     origin = {name: value for name, value in options.origin.items() if name not in ("follows", "errorFile")}
     origin.update(instance=os.urandom(16).hex(), run=parent._known_id())
-    origin.update(shared=True, parent=parent._journal.instance)
+    origin.update(shared=True, standby=True, parent=parent._journal.instance)
     # Where both have a value for a step, that of the younger instance counts.
     origin["startedAt"] = max(now_ms(), origin["startedAt"] + 1)
-    options = options._replace(origin=origin, ring_bytes=CHILD_RING_BYTES, is_standby=True)
+    options = options._replace(origin=origin, ring_bytes=CHILD_RING_BYTES)
     try:
         return StandbyRun(parent, Journal(find_place(options._replace(say=lambda line: None))))
     except (RankzeroError, OSError) as error:
