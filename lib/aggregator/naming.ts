@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { messageOf } from '../base/errors.ts'
 import { unusedPath } from '../lock/resume.ts'
-import { askedByInit, unsaid } from '../state/session-facts.ts'
+import { aliasesOf, askedByInit, unsaid } from '../state/session-facts.ts'
 import type { ReplayedRun } from './start.ts'
 
 export class Naming {
@@ -35,10 +35,12 @@ export class Naming {
     if (seen === this.#opensSeen) return
     this.#opensSeen = seen
     status.changed()
-    if (asked === null) return
+    const wanted = asked === null ? {} : unsaid(asked, options)
+    // If this run does not get the key, another one holds it.
+    const aliases = aliasesOf(state).filter((one) => one !== wanted.key)
+    if (asked === null && aliases.length === 0) return
     this.#isAdopting = true
-    session
-      .adopt(unsaid(asked, options))
+    Promise.all([session.adopt(wanted), session.addAliases(aliases)])
       .catch((error: unknown) => life.log(`cannot acquire the run key passed to init(): ${messageOf(error)}`))
       .finally(() => {
         this.#isAdopting = false

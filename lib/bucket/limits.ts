@@ -35,3 +35,5 @@ export const [CACHE_BYTES_MAX, CACHE_DISK_SHARE] = [10 * KiB ** 3, 1 / 4]
 export const CACHE_RECENT_MS = 60_000
 /** A guest sends its entries this often (ms), and merges them into an ended run at most this often. */
 export const [GUEST_SEND_MS, GUEST_MERGE_MS] = [10_000, 60_000]
+/** Aliases of a run that are listed side by side, with two requests each. */
+export const ALIASES_AT_ONCE = 32

@@ -18,7 +18,7 @@ import { backendFilesIn, consoleFilesIn, patchesIn, uploadFile } from './attachm
 import { readHead } from './heads.ts'
 import { isJobStarting, mergeInbox } from './inbox.ts'
 import { claimKey, type Claim } from './keys.ts'
-import { KEY_POLL_MS, LAST_COMMIT_MS, START_MS, URGENT_COMMIT_MS } from './limits.ts'
+import { ALIASES_AT_ONCE, KEY_POLL_MS, LAST_COMMIT_MS, START_MS, URGENT_COMMIT_MS } from './limits.ts'
 import { ownSource, removeRun } from './manage.ts'
 import { Numbers } from './numbers.ts'
 import { Publisher } from './publisher.ts'
@@ -294,6 +294,7 @@ export class Uploader {
   async #commitAndClaim(): Promise<Head> {
     const head = await this.#commit()
     const { run, project, key } = present(head.status, 'a committed status')
+    await this.#listAliases(head)
     const of = JSON.stringify([project, key])
     if (key === run || this.#stored.has(of)) return head
     const other = await claimKey(this.store, { project, key, run }, 'add')
@@ -303,6 +304,18 @@ export class Uploader {
       this.#notify('key', `${both}. Both runs are stored, and the key means the newer one`)
     }
     return head
+  }
+
+  /** A few per commit while the run is live, so that it does not fall silent. */
+  async #listAliases({ status, isOpen }: Head): Promise<void> {
+    const { run, project, aliases = [] } = present(status, 'a committed status')
+    const nameOf = (key: string): string => JSON.stringify([project, key, 'alias'])
+    const missing = aliases.filter((key) => !this.#stored.has(nameOf(key)))
+    do {
+      const keys = missing.splice(0, ALIASES_AT_ONCE)
+      await Promise.all(keys.map((key) => claimKey(this.store, { project, key, run }, 'list')))
+      for (const key of keys) this.#stored.add(nameOf(key))
+    } while (!isOpen && missing.length > 0)
   }
 
   async #publish(head: Head, isLast: boolean): Promise<void> {

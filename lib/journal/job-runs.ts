@@ -22,6 +22,13 @@ export type LoggedClaim =
   Extract<JobEvent, RunClaim> & { pid: number; start: number; thread: number; launch: string }
 export type JobLine = LoggedClaim | JobRun | { trained: string; launch: string }
 
+/** What a rank is about to resume (logger/launch-key.ts). `launch` names one run of one launch. */
+export interface KeyLine {
+  launch: string
+  rank: number
+  wanted: { key: string; project: string | null; mode: string } | null
+}
+
 const { O_WRONLY, O_APPEND, O_CREAT, O_NOFOLLOW } = constants
 
 export function jobRunsPath(env: NodeJS.ProcessEnv, job: string): string {
@@ -30,10 +37,11 @@ export function jobRunsPath(env: NodeJS.ProcessEnv, job: string): string {
 }
 
 /** In order; `launch`: of this one only. What cannot be read is nothing. */
-export function readJobLog(path: string, launch?: string): JobLine[] {
+export function readJobLog<Line extends JobLine | KeyLine = JobLine>(path: string, launch?: string): Line[] {
   try {
     if (whyNotOurs(dirname(path)) !== null) return []
-    return readFileSync(path).toString('utf8', 0, JOB_RUNS_BYTES_MAX).split('\n').flatMap(parsed)
+    return readFileSync(path).toString('utf8', 0, JOB_RUNS_BYTES_MAX).split('\n')
+      .filter((line) => line.includes(launch ?? '')).flatMap(parsed<Line>)
       .filter((one) => launch === undefined || one.launch === launch)
   } catch {
     return []
@@ -44,7 +52,7 @@ export const readJobRuns = (path: string, launch?: string): JobRun[] =>
   readJobLog(path, launch).filter((line) => 'meeting' in line)
 
 /** Never throws: where it cannot be written, nobody reads it. */
-export function addToJobLog(path: string, one: JobLine): void {
+export function addToJobLog(path: string, one: JobLine | KeyLine): void {
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
     if (whyNotOurs(dirname(path)) !== null) return
@@ -86,9 +94,9 @@ const hasLiveProcess = (path: string): boolean =>
   readJobLog(path).some((one) => 'home' in one && isRunning(one.pid, one.start))
 
 /** A full file system may cut a line short. */
-function parsed(line: string): JobLine[] {
+function parsed<Line extends JobLine | KeyLine>(line: string): Line[] {
   try {
-    const one = JSON.parse(line) as JobLine
+    const one = JSON.parse(line) as Line
     return typeof one.launch === 'string' ? [one] : []
   } catch {
     return []

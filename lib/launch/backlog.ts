@@ -48,6 +48,11 @@ export function readBacklog({ run, meeting, parents }: RunPlace, isAnyRole = fal
   return [...new Map(all.map((one) => [one.origin.instance, one])).values()]
 }
 
+/** Whether a rank on this node has left this run, and the agent has not finished with its journal. */
+export const hasClosedJournal = (meeting: string): boolean =>
+  listJournals(shmDir(process.env)).some((path) =>
+    journaled(path, (origin) => origin.role === 'worker' && origin.meeting === meeting)?.isAlive === false)
+
 function journaled(path: string, isOurs: (origin: Origin) => boolean): Undelivered | null {
   try {
     const reader = openReader(path)

@@ -4,7 +4,8 @@
  *
  * In: what the loggers of this node say they have begun and ended (rank/job.ts). Out: the runs, in order.
  * Invariants: a run is over only when nobody of this node who may still log to it lives; the first launch's
- * newest run stays open until COMMAND is over, since a later launch may continue it.
+ * newest run stays open until COMMAND is over, since a later launch may continue it. So does a later run
+ * that a retry may continue.
  */
 import { JOIN_TIMEOUT_MS } from '../base/limits.ts'
 import type { JobRun } from '../rank/index.ts'
@@ -28,6 +29,10 @@ export interface RunsFacts {
   ageOf: (meeting: string) => number
   /** COMMAND or a worker has exited with an error, and no rank is started again. */
   hasFailed?: boolean
+  /** See `retriableBases`. */
+  isRetriable?: (base: string) => boolean
+  /** The process was gone before the lines were read, so that they show how it has ended. */
+  hadExited?: (pid: number) => boolean
 }
 
 interface Seen {
@@ -60,6 +65,12 @@ function index(lines: readonly JobRun[]): { runs: Seen[]; reached: Map<string, M
   return { runs: [...runs.values()], reached }
 }
 
+function awaitsRetry({ first, byPid }: Seen, { isRetriable, hadExited }: RunsFacts): boolean {
+  const isDone = ({ pid, exit, failed }: JobRun): boolean =>
+    exit === 0 && failed !== true && hadExited?.(pid) === true
+  return first.nth === 0 && isRetriable?.(first.base) === true && ![...byPid.values()].every(isDone)
+}
+
 export function runsOf(all: readonly JobRun[], facts: RunsFacts): RunOfJob[] {
   const lines = all.filter(({ meeting }) => meeting !== '')
   const { runs, reached } = index(lines)
@@ -76,7 +87,7 @@ export function runsOf(all: readonly JobRun[], facts: RunsFacts): RunOfJob[] {
     const isFollowed = lastBegunAt > run.lastAt
     // If a rank of the last launch was killed, the exit status of COMMAND may be all that tells how.
     const needsExit = !isFollowed && open.size === 0 && ranks.some(({ exit }) => exit == null)
-    const mayEnd = !isNewest || (base !== facts.job && !needsExit)
+    const mayEnd = !isNewest || (base !== facts.job && !needsExit && !awaitsRetry(run, facts))
     const isOneOfSeveral = nth > 0 || base !== facts.job || run.lastAt < lines.length - 1
     const isSettled = isOneOfSeveral && !open.has(run) && ranks.every(({ exit }) => exit === 0)
     const over = (facts.hasFailed === true && isSettled) || (mayEnd && isWhole && !isComing && !open.has(run))

@@ -31,8 +31,8 @@ import { failuresSince } from '../record/failure.ts'
  * `uploadsMs`: how much longer the uploads of files may take.
  */
 export async function awaitEnd(
-  runDir: (ms: number) => Promise<string | null>, timeoutMs: number, meeting?: string, isJoined = false,
-  uploadsMs = () => -Infinity,
+  runDir: (ms: number) => Promise<string | null>, timeoutMs: number, meetings?: readonly string[],
+  isJoined = false, uploadsMs = () => -Infinity,
 ): Promise<RunStatus | null> {
   const begun = monotonicMs()
   const left = (): number => Math.max(timeoutMs - (monotonicMs() - begun), uploadsMs())
@@ -47,7 +47,7 @@ export async function awaitEnd(
       const seen = await watch.look(Math.max(left(), END_LOOK_MS))
       status = parseJson<RunStatus>(seen ?? '') ?? status
       if (isJoined && isEarlierEnd(status)) status = null
-      if (status?.state === 'ended' || left() <= 0 || isLeftToOthers(status, meeting)) return status
+      if (status?.state === 'ended' || left() <= 0 || isLeftToOthers(status, meetings)) return status
       isTold ||= tellAgent(status)
       const points = plural(status?.books.pending ?? 0, 'point')
       const time = timeOf(monotonicMs() - begun, timeoutMs)
@@ -62,8 +62,9 @@ export async function awaitEnd(
 }
 
 /** This job has delivered everything, and other jobs keep the run open. */
-const isLeftToOthers = (status: RunStatus | null, meeting: string | undefined): boolean =>
-  meeting !== undefined && status?.liveJobs?.includes(meeting) === false && listsThisProcess(status)
+const isLeftToOthers = (status: RunStatus | null, meetings: readonly string[] | undefined): boolean =>
+  meetings !== undefined && status?.liveJobs?.some((one) => meetings.includes(one)) === false
+  && listsThisProcess(status)
 
 /** The run ended before this supervisor's first record arrived. */
 export const isEarlierEnd = (status: RunStatus | null): boolean =>
@@ -209,6 +210,8 @@ export function reportLeft(left: number | null, run: string | null, dir: string)
 export interface Told {
   run: string
   meeting?: string
+  /** Those of all runs of the job. A later launch that resumes a run has an ID of its own. */
+  meetings?: readonly string[]
   /** Parent of the run directories. */
   dir: string
   status: RunStatus | null
@@ -252,7 +255,7 @@ export function report(told: Told): void {
   } else if (status === null) {
     say(`nothing has been delivered yet: the data of run ${run} is pending on this node; `
       + `deliver it with: ${sync}`)
-  } else if (isLeftToOthers(status, told.meeting)) {
+  } else if (isLeftToOthers(status, told.meetings)) {
     say(`run ${run} stays open, because another job is still logging to it`)
   } else if (status.state !== 'ended') {
     const live = status.members.filter((member) => member.state === 'live').length

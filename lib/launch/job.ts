@@ -206,6 +206,7 @@ export class Job {
       python: pythonPath ? pythonDir() : null,
       taker: take.length > 0 || (pythonPath && this.options.diagnosis) ? takerDir() : null,
     })
+    if ((this.options.attach?.resume ?? 'never') !== 'never') child['RANKZERO_RESUMES'] = meeting
     // Comet scripts read this variable, although only the aggregator needs its value.
     if (take.includes('comet') && env['COMET_API_KEY']) child['COMET_API_KEY'] ??= NO_API_KEY
     const begin = (): void => {
@@ -304,7 +305,8 @@ export class Job {
     const left = (): number => Math.max(0, until - monotonicMs())
     const { run, options: { dir }, signal, failedBefore, uploads: { leftMs } } = this
     const later = [...this.runs.later.values()]
-    const status = await awaitEnd((ms) => this.runDir(ms), left(), run.meeting, run.joined, leftMs)
+    const meetings = [run.meeting, ...this.runs.later.keys()]
+    const status = await awaitEnd((ms) => this.runDir(ms), left(), meetings, run.joined, leftMs)
     this.status = status?.state === 'ended' ? status.status : null
     const own = later.length > 0 ? [] : exits
     const { lockless = false } = run
@@ -312,18 +314,19 @@ export class Job {
     const told = { run: name, dir, status, exits: own, signal, failedBefore, lockless, meeting: run.meeting }
     const unused = await isUnused(status) ? status : null
     if (!this.runs.isWithdrawn) this.findings.finish(run.meeting, status)
-    if (unused === null && !this.runs.isWithdrawn) report(told)
+    if (unused === null && !this.runs.isWithdrawn) report({ ...told, meetings })
     if (status?.state !== 'ended') await reportReplay(this.place.lockDirs, run.meeting)
     for (const one of later) {
       for (this.runs.name(); one.run === null && left() > 0; this.runs.name()) await sleep(END_POLL_MS)
       const name = one.run
       if (name === null) continue
-      const status = await awaitEnd(async () => this.dirOf(name, one), left(), one.meeting, false, leftMs)
+      const status = await awaitEnd(async () => this.dirOf(name, one), left(), meetings, false, leftMs)
       // A sweep may end its runs faster than they are stored. After a signal, the time is not ours to extend.
       if (status?.state === 'ended' && signal === null) until = monotonicMs() + this.patienceMs()
       const own = one === later.at(-1) ? exits : []
       this.findings.finish(one.meeting, status)
-      report({ run: name, dir, status, exits: own, signal: null, failedBefore: null, meeting: one.meeting })
+      const { meeting } = one
+      report({ run: name, dir, status, exits: own, signal: null, failedBefore: null, meeting, meetings })
     }
     if (unused !== null) {
       // The watchdog would take the missing directory for a crash, and create the run again.

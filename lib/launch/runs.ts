@@ -7,8 +7,9 @@ import { join } from 'node:path'
 import { monotonicMs, wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { isAlive } from '../base/platform.ts'
-import { readJobRuns } from '../journal/job-runs.ts'
+import { readJobLog, readJobRuns, type JobLine } from '../journal/job-runs.ts'
 import { JOB_RUNS_LOOK_MS } from './limits.ts'
+import { retriableBases } from '../rank/index.ts'
 import type { SupervisorEvent } from '../record/index.ts'
 import { isDiverted, runsOf, type RunOfJob } from './core-runs.ts'
 import type { EventLog } from './events.ts'
@@ -51,6 +52,7 @@ export class Runs {
   readonly #timer: NodeJS.Timeout
   readonly #begunAt = monotonicMs()
   #known: RunOfJob[] = []
+  #retriable = { events: 0, bases: new Set<string>() }
   #firstOver = false
   #started: [SupervisorEvent, at: number] | null = null
   /** The script did not continue the run that the supervisor resumed. */
@@ -66,7 +68,10 @@ export class Runs {
   look(hasFailed = false): void {
     const { path, launch, job, first } = this.#options
     const now = monotonicMs()
-    const lines = readJobRuns(path, launch)
+    const pids = this.#known.flatMap((run) => this.later.get(run.meeting)?.over === false ? run.pids : [])
+    const exited = new Set(pids.filter((pid) => !isAlive(pid)))
+    const events = readJobLog(path, launch)
+    const lines = events.filter((line) => 'meeting' in line)
     const diverted = isDiverted(lines, job)
     if (diverted && this.#options.isResumed === true && !this.#firstOver) {
       first?.note({ type: 'withdrawn' })
@@ -75,6 +80,7 @@ export class Runs {
     }
     this.#known = runsOf(lines, {
       job, hasFailed, isAlive: (pid) => isAlive(pid),
+      hadExited: (pid) => exited.has(pid), isRetriable: (base) => this.#retriableIn(events).has(base),
       ageOf: (meeting) => now - (this.later.get(meeting)?.seenAt ?? this.#begunAt),
     })
     for (const { meeting, over, isLocal } of this.#known) {
@@ -156,6 +162,13 @@ export class Runs {
       say(`run ${one.run} ${join(this.#options.dir, one.run)}`)
       if (this.isWithdrawn && one === this.later.values().next().value) this.#options.onWithdrawn?.(one.run)
     }
+  }
+
+  #retriableIn(events: readonly JobLine[]): Set<string> {
+    if (events.length !== this.#retriable.events) {
+      this.#retriable = { events: events.length, bases: retriableBases(events) }
+    }
+    return this.#retriable.bases
   }
 
   #open(): EventLog[] {

@@ -100,17 +100,21 @@ function attachedOf(answer: Answer | null, { where }: Request): Attached {
 
 const wasRestarted = (count: string | undefined): boolean => Boolean(count) && count !== '0'
 
+const hasRestartCount = (env: NodeJS.ProcessEnv): boolean =>
+  wasRestarted(env.SLURM_RESTART_COUNT) || wasRestarted(env.TORCHELASTIC_RESTART_COUNT)
+
+/** By a launcher or a requeue. */
+export const isRestarted = ({ env, where }: Request): boolean => where.isRestart || hasRestartCount(env)
+
 const mayContinue = (env: NodeJS.ProcessEnv): boolean =>
-  Boolean(env.RANKZERO_RESUME || env.RANKZERO_ATTACHED) ||
-  wasRestarted(env.SLURM_RESTART_COUNT) ||
-  wasRestarted(env.TORCHELASTIC_RESTART_COUNT)
+  Boolean(env.RANKZERO_RESUME || env.RANKZERO_ATTACHED) || hasRestartCount(env)
 
 const projectOf = ({ project }: NamedSettings): string | null =>
   project.origin.from === 'default' ? null : project.value
 
 /** What `rankzero run` found when it started, if that still holds for this process. */
 function fromSupervisor({ env, identity, where, settings, mode }: Request): Answer | null {
-  if (!isFirst(where) || wasRestarted(env.TORCHELASTIC_RESTART_COUNT)) return null
+  if (!isFirst(where) || where.earlier !== '' || wasRestarted(env.TORCHELASTIC_RESTART_COUNT)) return null
   const told = objectOf(env.RANKZERO_ATTACHED)
   if (told === null || (told.role ?? DEFAULT_ROLE) !== (identity.role ?? DEFAULT_ROLE)) return null
   if (told.provisional && (told.run === null || told.provisional.project !== projectOf(settings))) return null
@@ -132,6 +136,7 @@ function argumentsOf({ env, identity, where, settings, mode }: Request, flags: o
     project: projectOf(settings),
     role: identity.role,
     resume: mode ?? (env.RANKZERO_RESUME || null),
+    earlier: where.earlier || null,
     ...flags,
   }
   const given = Object.entries(options).flatMap(([name, value]) =>

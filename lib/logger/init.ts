@@ -12,11 +12,12 @@ import {
 } from '../rank/index.ts'
 import { DEFAULT_ROLE } from '../record/index.ts'
 import { closeEndedRun } from './after-end.ts'
-import { attach } from './attach.ts'
+import { isRestarted } from './attach.ts'
 import { ChildRun } from './child-run.ts'
 import { DisabledRun } from './disabled-run.ts'
 import { readFacts, withoutEndedRun, withSupervisorAbove } from './facts.ts'
 import { findParent, forkRequest } from './fork.ts'
+import { attachWithLaunch } from './launch-key.ts'
 import { parseMesh } from './mesh.ts'
 import { givenConfig, openChild, openWorker, type Who } from './opening.ts'
 import { placementNote } from './placement-notes.ts'
@@ -118,7 +119,7 @@ function sharedKey({ env, identity }: Who, options: InitOptions): string | null 
 function whoAmI(options: InitOptions): Who {
   const facts = readFacts()
   const env = withSupervisorAbove({ ...process.env }, facts)
-  const { rank, worldSize, localRank } = options
+  const { rank, worldSize, localRank, key, resume } = options
   const pool = isPool(options)
   const role = roleOf(options.role, env, parseOwner(env, facts))
   const explicit = rank === 'auto' ? { rank: 0, worldSize: 1 } : { rank, worldSize, localRank }
@@ -126,8 +127,9 @@ function whoAmI(options: InitOptions): Who {
     ...identify(env, facts, explicit), ...role && role !== DEFAULT_ROLE && { role }, ...pool && { pool },
   }
   const say = (line: string): void => sayLine(identity.rank, line)
-  const config = configDigest(safely(() => plain(options.config ?? {})))
-  return { env, facts, identity, node: hostname(), named: namedOf(options), config, say }
+  const given = { config: safely(() => plain(options.config ?? {})), key, resume }
+  const config = configDigest(given.config)
+  return { env, facts, identity, node: hostname(), named: namedOf(options), config, given, say }
 }
 
 /**
@@ -174,22 +176,23 @@ function begin(who: Who, where: Where, options: InitOptions): Run {
   // Before `attach`, which may create the run.
   const parent = findParent(fork, env, settings.dir, resume.resume !== undefined)
   const asked = { env, identity, where, settings, mode: resume.resume }
-  const found = attach(asked, say)
+  const found = attachWithLaunch(asked, say)
   const stage = stageOf(asked, namedOf({ ...options, key: null }), found)
   const hasOwnKey = isFirst(where) ? options.key != null : settings.key.value !== null
   const other = hasOwnKey || (fork !== null && !isFirst(where)) ? null : stage.find(say)
   const note = placementNote(where.verdict, identity.role)
   if (note !== undefined && (isFirst(where) || !(other ?? found).resumed)) say(note)
+  const fields = { ...stage.fields, restarted: isRestarted(asked) }
   if (other !== null) {
     const later = { ...where, meeting: other.meeting }
     const own = environmentOf(later, env, identity)
-    const opening = { request: stage.fields, found: other }
+    const opening = { request: fields, found: other }
     const named = readSettings(options, own, () => {})
     return openWorker({ ...who, env: own }, later, named, options, opening, close)
   }
   if (parent instanceof Error && !found.resumed) throw parent
   const forkFrom = parent instanceof Error ? undefined : parent
-  const request = { ...resume, ...fork, forkFrom, ...stage.fields }
+  const request = { ...resume, ...fork, forkFrom, ...fields }
   const place = { ...where, meeting: found.meeting }
   return openWorker({ ...who, env }, place, settings, options, { request, found }, close)
 }

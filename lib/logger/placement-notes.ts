@@ -8,7 +8,12 @@ const NEW_RUN_REASONS: Texts = {
   running: 'another launch of this job is still running',
   name: "it has another project, name or key than the job's first run",
   config: "its config is not known to equal that of the job's first run",
+  script: "it runs another script, and no config ties it to the job's first run alone",
+  arguments: "it has other arguments than the job's first run",
+  repeat: 'it repeats a command that has succeeded',
 }
+const SHARING = "To share a run, pass the same key with resume: 'allow' to init() in each program."
+const SHARING_BY_FLAGS = 'To share a run, pass --key KEY --resume allow to rankzero run.'
 const WARNINGS: Texts = {
   follows:
     'another process with this rank already logged to this run, so values at the same step ' +
@@ -26,5 +31,8 @@ export function placementNote(verdict: Placement['verdict'], role: string | unde
     )
   }
   const reason = NEW_RUN_REASONS[verdict]
-  return reason === undefined ? WARNINGS[verdict] : `this launch starts a new run, because ${reason}.`
+  const sharing = verdict === 'repeat' ? SHARING_BY_FLAGS : SHARING
+  return reason === undefined
+    ? WARNINGS[verdict]
+    : `this launch starts a new run, because ${reason}. ${sharing}`
 }

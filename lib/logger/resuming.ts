@@ -4,7 +4,10 @@ import type { Bodies } from '../record/index.ts'
 import type { NamedSettings } from './settings.ts'
 import type { InitOptions } from './types.ts'
 
-export type ResumeRequest = Pick<Bodies['open'], 'resume' | 'forkFrom' | 'forkStep' | 'forkState' | 'stage'>
+export type ResumeRequest = Pick<
+  Bodies['open'],
+  'resume' | 'forkFrom' | 'forkStep' | 'forkState' | 'stage' | 'restarted'
+>
 
 const isMode = (value: unknown): value is ResumeRequest['resume'] =>
   value === 'allow' || value === 'must' || value === 'never'

@@ -5,9 +5,9 @@ import { isMainThread, threadId } from 'node:worker_threads'
 import { addToJobLog, jobRunsPath, readJobLog, type JobLine, type LoggedClaim } from '../journal/job-runs.ts'
 import { isRunning } from '../journal/process.ts'
 import {
-  ARGUMENT, commandDigests, identify, isAlone, isSeparateFrom, laterMeeting, launchedBy, meetingId,
-  meetingOfRole, namedOf, partOf, place, programBase, SINGLE, startOf, trialBase, type Env, type Facts,
-  type Identity, type Meeting, type Owner, type Placement,
+  ARGUMENT, commandDigests, describeProgram, identify, isAlone, isSeparateFrom, laterMeeting, launchedBy,
+  meetingId, meetingOfRole, namedOf, partOf, place, programBase, SINGLE, startOf, trialBase, type Env,
+  type Facts, type Identity, type Meeting, type Owner, type Placement, type RunClaim,
 } from '../rank/index.ts'
 import { present } from '../base/assert.ts'
 import { isSupervised } from './facts.ts'
@@ -26,7 +26,7 @@ const REUSED: readonly Meeting['from'][] = ['master', 'parent', 'key']
 /** The next run of this process, by `home`. Only its first one needs a decision. */
 const next = new Map<string, Where>()
 
-export interface Where extends Pick<Placement, 'base' | 'nth' | 'verdict'> {
+export interface Where extends Omit<Placement, 'followsTraining' | 'labels'> {
   job: string
   /** As in `RunClaim`. */
   home: string
@@ -63,6 +63,8 @@ export interface Caller {
   named: string
   /** See `configDigest`. */
   config: string
+  /** The config is plain JSON. */
+  given: { config: unknown; key: unknown; resume: unknown }
 }
 
 /** The job's first run: flags and variables name it. */
@@ -121,6 +123,7 @@ const inJob = ({ env, config }: Caller, job: string, home: string): Where => ({
   job, home, base: home, nth: 0, meeting: home, parent: null, alone: false, claim: '', verdict: 'joins',
   launch: isSupervised(env) ? env.RANKZERO_SUPERVISOR ?? null : null, scope: env.RANKZERO_SUPERVISOR ?? '',
   path: jobRunsPath(env, job), source: 'owner', config, isLocal: false, isSide: false, labels: null,
+  isRestart: false, launchId: '', earlier: '',
 })
 
 function apart({ env, identity }: Caller, where: Where, base: string): Where {
@@ -134,11 +137,11 @@ function placed(me: Caller, first: Where): Where {
   if (known !== undefined) return { ...known, config: me.config }
   if (first.path === null) return first
   const claim = claimOf(me, first)
-  const { base, nth, verdict, labels } = decide(first.path, claim)
+  const { base, nth, verdict, labels, isRestart, launchId, earlier } = decide(first.path, claim)
   const isPool = me.identity.pool === true || verdict === 'key'
   const where = {
     ...base === first.home ? first : { ...apart(me, first, base), labels },
-    nth, meeting: laterMeeting(base, nth), claim: claim.claim, verdict,
+    nth, meeting: laterMeeting(base, nth), claim: claim.claim, verdict, isRestart, launchId, earlier,
     isLocal: claim.nodes === 1 && !isPool && (first.isSide || base !== first.home),
   }
   if (!isPool) next.set(where.home, where)
@@ -151,7 +154,7 @@ export function commandWords(): string[] {
   return [...isInline ? process.execArgv : [], ...process.argv[1] === '-' ? [] : process.argv.slice(1)]
 }
 
-function claimOf({ env, facts, identity, named, config }: Caller, where: Where): LoggedClaim {
+function claimOf({ env, facts, identity, named, config, given }: Caller, where: Where): LoggedClaim {
   const { rank, worldSize: world, role = '' } = identity
   const start = startOf(env, facts, identity, isSupervised(env))
   const isUnsure = REUSED.includes(where.source) || (start.nodes !== 1 && !OF_A_LAUNCH.includes(where.source))
@@ -161,8 +164,17 @@ function claimOf({ env, facts, identity, named, config }: Caller, where: Where):
     plain: identity.source === SINGLE && !where.isSide, pinned: world > 1 && isUnsure,
     spawner: isMainThread ? 0 : facts.pid, command: commandDigests(commandWords()), named,
     labels: labelsOf(env), config, launch: where.scope, pid: facts.pid, start: facts.procStart,
-    thread: threadId, exited: [],
+    thread: threadId, exited: [], program: describeProgram(commandWords(), given.config),
+    resumes: resumesOf(env, given, where),
   }
+}
+
+function resumesOf(env: Env, { key, resume }: Caller['given'], where: Where): RunClaim['resumes'] {
+  const isResuming = (mode: unknown): boolean => mode === 'allow' || mode === 'must'
+  if (isResuming(resume) && key != null) {
+    return key === env.RANKZERO_RUN && isFirst(where) ? 'first' : 'key'
+  }
+  return [resume, env.RANKZERO_RESUME].some(isResuming) || env.RANKZERO_RESUMES === where.job ? 'job' : ''
 }
 
 function decide(path: string, claim: LoggedClaim): Placement {
@@ -208,7 +220,7 @@ export function environmentOf(where: Where, env: Env, { rank, localRank }: Ident
 export function tellRun(where: Where, identity: Identity, named: string, exit: number | null): void {
   const { home, claim, base, nth, meeting, path, scope: launch, isLocal: local } = where
   const { rank, worldSize: world, pool } = identity
-  const following = { nth: nth + 1, meeting: laterMeeting(base, nth + 1) }
+  const following = { nth: nth + 1, meeting: laterMeeting(base, nth + 1), earlier: '' }
   if (exit === null && !pool) next.set(home, { ...where, ...following, verdict: 'joins', labels: null })
   if (path === null || (pool && isFirst(where))) return
   addToJobLog(path, { claim, base, nth, meeting, rank, world, pid: process.pid, launch, named, exit, local })

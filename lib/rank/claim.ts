@@ -2,6 +2,7 @@
 import { headCandidates } from './candidates.ts'
 import { isPodSource, jaxCoordinator, LOOPBACK } from './launchers.ts'
 import { launcherAbove, launchOf } from './meeting.ts'
+import type { Program } from './program.ts'
 import { sha256 } from './sha256.ts'
 import type { Env, Facts, Identity } from './types.ts'
 
@@ -36,10 +37,11 @@ export interface RunClaim extends Start {
   rank: number
   world: number
   /**
-   * Who calls `init()`. `drop-in`: one that was given no ID. `training` and `evaluation`: a framework
-   * integration. `side`: a trial of a search, or a process that has left the job's runs.
+   * Who calls `init()`. `id`: a drop-in that was given an ID, and `drop-in` one that was not. `training`,
+   * `continuation` (from a checkpoint) and `evaluation`: a framework integration. `side`: a trial of a
+   * search, or a process that has left the job's runs.
    */
-  kind: 'script' | 'drop-in' | 'training' | 'evaluation' | 'side' | 'pool'
+  kind: 'script' | 'id' | 'drop-in' | 'training' | 'continuation' | 'evaluation' | 'side' | 'pool'
   /** Nothing gave it a rank. */
   plain: boolean
   /** Its `home` may be that of an unrelated job, so earlier launches prove nothing. */
@@ -53,6 +55,12 @@ export interface RunClaim extends Start {
   labels: string
   /** See `configDigest`. */
   config: string
+  /** This and the next fields are absent in the claims of earlier releases. */
+  program?: Program
+  /** `init()` resumes the job's `first` run by its ID, or a `key`; or the whole `job` has a resume mode. */
+  resumes?: 'first' | 'key' | 'job' | ''
+  /** Its `command` is the name of a training that Ray starts and restarts. */
+  managed?: boolean
 }
 
 /** A digest of each word, because arguments may hold secrets. */

@@ -24,7 +24,8 @@ export {
   type JobRun,
 } from './job.ts'
 export { commandDigests, startOf, type RunClaim } from './claim.ts'
-export { place, type JobEvent, type Placement } from './placement.ts'
+export { place, retriableBases, type JobEvent, type Placement } from './placement.ts'
+export { describeProgram } from './program.ts'
 export { formatOwner, isOwnedTuple, parseOwner, type Owner } from './owner.ts'
 export { isPool, isRoleName, isSeparateFrom, roleOf } from './role.ts'
 export { sha256 } from './sha256.ts'

@@ -23,6 +23,8 @@ export interface JobRun {
   named: string
   /** The process has ended its run, with this status; absent or null: it begins it. */
   exit?: number | null
+  /** The process has failed after it had ended its run well. */
+  failed?: boolean
   /** No other node takes part in the run. */
   local?: boolean
 }

@@ -4,7 +4,14 @@ import type { RunClaim } from './claim.ts'
 export interface Member {
   claim: RunClaim
   /** Its latest run; null until `init()` has succeeded. `exit` is null until it ends that run. */
-  run: { base: string; nth: number; named: string; exit: number | null } | null
+  run: {
+    base: string
+    nth: number
+    meeting: string
+    named: string
+    exit: number | null
+    failed: boolean
+  } | null
   hasExited: boolean
 }
 
@@ -17,14 +24,23 @@ export interface Launch {
   retries: Launch | null
   /** It continues a run in which an earlier program has finished a training. */
   followsTraining: boolean
+  /** A launcher has started it in place of the previous one. */
+  isRestart: boolean
 }
 
-export const hasFailed = ({ hasExited, run }: Member): boolean => hasExited && run !== null && run.exit !== 0
+export const hasFailed = ({ hasExited, run }: Member): boolean =>
+  hasExited && run !== null && (run.exit !== 0 || run.failed)
 
 export const isLive = ({ members }: Launch): boolean => members.some(({ hasExited }) => !hasExited)
 
 export const seatOf = ({ members }: Launch, rank: number): Member | undefined =>
   members.find(({ claim }) => claim.rank === rank)
+
+/** The member to compare a claim with. */
+export const peerOf = (launch: Launch, { rank }: RunClaim): Member =>
+  seatOf(launch, rank) ?? seatOf(launch, 0) ?? launch.members[0]
+
+export const hasSameCommand = (a: RunClaim, b: RunClaim): boolean => a.command.join() === b.command.join()
 
 /** The same command, perhaps with added arguments. */
 export function repeats(earlier: RunClaim, { command }: RunClaim): boolean {
@@ -49,7 +65,7 @@ const isRetry = (seat: Member | undefined, mine: RunClaim): boolean =>
 const describesSameRun = (a: RunClaim, b: RunClaim): boolean => a.config === b.config && a.named === b.named
 
 function likeness({ members }: Launch, mine: RunClaim): number {
-  const isSameCommand = members.some(({ claim }) => claim.command.join() === mine.command.join())
+  const isSameCommand = members.some(({ claim }) => hasSameCommand(claim, mine))
   return Number(isSameCommand) + Number(members.some(({ claim }) => describesSameRun(claim, mine)))
 }
 

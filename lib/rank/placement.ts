@@ -5,9 +5,10 @@
  * so the ranks of a launch get one answer without waiting for each other.
  */
 import type { RunClaim } from './claim.ts'
+import type { History } from './continuing.ts'
 import { partOf, trialBase, type JobRun } from './job.ts'
 import { findLaunch, findRetried, isLive, type Launch, type Member } from './launch.ts'
-import { judge, stays, type Verdict } from './verdict.ts'
+import { isRetriable, judge, judgeLater, stays, type Verdict } from './verdict.ts'
 
 /** Bounds the work per claim. No rank is this many programs ahead of another. */
 const LAUNCHES_COMPARED = 64
@@ -15,7 +16,7 @@ const LAUNCHES_COMPARED = 64
 export type JobEvent =
   /** `exited`: the claims whose processes it found gone. */
   | (RunClaim & { exited: string[] })
-  | Pick<JobRun, 'claim' | 'base' | 'nth' | 'named' | 'exit'>
+  | Pick<JobRun, 'claim' | 'base' | 'nth' | 'meeting' | 'named' | 'exit' | 'failed'>
   /** The rendezvous ID of a run in which a framework integration has begun to train. */
   | { trained: string }
 
@@ -27,51 +28,88 @@ export interface Placement {
   followsTraining: boolean
   /** Those of the job's first claim. Equal ones are inherited, and name only the first run. */
   labels: string
+  isRestart: boolean
+  /** The first claim of its launch; empty in a pool. */
+  launchId: string
+  /** The rendezvous ID of the run that its `init()` resumes, if an earlier launch of the job has had that. */
+  earlier: string
 }
 
 /** The launches of one role below one parent. */
 interface Group {
   launches: Launch[]
   byBase: Map<string, Launch[]>
+  /** The base of the later run that has begun last, if a retry may continue it. */
+  newest?: string | undefined
 }
 
 /** The placement of each claim. */
-export function place(events: readonly JobEvent[]): Map<string, Placement> {
+export const place = (events: readonly JobEvent[]): Map<string, Placement> => replay(events).placements
+
+/** The bases of the later runs to which a retry may still come. */
+export const retriableBases = (events: readonly JobEvent[]): Set<string> => replay(events).retriable()
+
+function replay(events: readonly JobEvent[]): Job {
   const job = new Job()
-  const placements = new Map<string, Placement>()
   for (const event of events) {
     if ('trained' in event) job.trained.add(event.trained)
-    else if ('home' in event) placements.set(event.claim, job.admit(event))
+    else if ('home' in event) job.admit(event)
     else job.update(event)
   }
-  return placements
+  return job
 }
 
 class Job {
+  readonly placements = new Map<string, Placement>()
   readonly trained = new Set<string>()
+  /** The first claim of each later run that has not begun. */
+  readonly #opening = new Map<string, RunClaim>()
   readonly #live = new Map<string, Member>()
   readonly #groups = new Map<string, Group>()
   readonly #newest = new Map<string, number>()
   readonly #counts = new Map<string, number>()
   #labels: string | undefined
 
-  update({ claim = '', base, nth, named, exit = null }: Extract<JobEvent, { nth: number }>): void {
-    const member = this.#live.get(claim)
-    if (member !== undefined && nth >= (member.run?.nth ?? 0)) member.run = { base, nth, named, exit }
+  update(event: Extract<JobEvent, { nth: number }>): void {
+    const { claim = '', base, nth, meeting, named, exit = null, failed = false } = event
+    const [member, first] = [this.#live.get(claim), this.#opening.get(base)]
+    if (member && nth >= (member.run?.nth ?? 0)) member.run = { base, nth, meeting, named, exit, failed }
     this.#newest.set(base, Math.max(nth, this.#newest.get(base) ?? 0))
+    if (first !== undefined) this.#groupOf(first).newest = isRetriable(first) ? base : undefined
+    this.#opening.delete(base)
   }
 
-  admit(claim: RunClaim & { exited: string[] }): Placement {
+  admit(claim: RunClaim & { exited: string[] }): void {
     for (const gone of claim.exited) {
       const member = this.#live.get(gone)
       if (member !== undefined) member.hasExited = true
       this.#live.delete(gone)
     }
-    const [{ base, nth = 0, followsTraining = false }, verdict] = this.#decide(claim)
-    return { base, nth, verdict, followsTraining, labels: (this.#labels ??= claim.labels) }
+    const [{ base, nth = 0, followsTraining = false, isRestart = false, members }, verdict] =
+      this.#decide(claim)
+    const [labels, launchId] = [(this.#labels ??= claim.labels), members?.[0].claim.claim ?? '']
+    const earlier = members === undefined ? '' : resumedMeeting(this.#groupOf(claim), launchId, claim)
+    this.placements.set(claim.claim, {
+      base,
+      nth,
+      verdict,
+      followsTraining,
+      labels,
+      isRestart,
+      launchId,
+      earlier,
+    })
   }
 
-  #decide(claim: RunClaim): [Pick<Placement, 'base'> & Partial<Placement>, Placement['verdict']] {
+  retriable(): Set<string> {
+    const inInit = [...this.#live].flatMap(([claim, { run }]) =>
+      run ? [] : this.placements.get(claim)?.base,
+    )
+    const newest = [...this.#groups.values()].map((group) => group.newest)
+    return new Set([...inInit, ...newest].filter((base) => base !== undefined))
+  }
+
+  #decide(claim: RunClaim): [{ base: string; nth?: number } & Partial<Launch>, Placement['verdict']] {
     const home = this.#homeOf(claim)
     if (claim.kind === 'pool') return [{ base: home, nth: this.#newest.get(home) ?? 0 }, 'joins']
     const group = this.#groupOf(claim)
@@ -83,16 +121,33 @@ class Job {
     const own = findLaunch(all, claim)
     own?.members.push(member)
     if (own !== undefined) return [own, 'joins']
-    const before = (group.byBase.get(home) ?? []).filter(hasCounted)
-    const verdict = judge({ all, before, isTrained: this.trained.has(home) }, claim)
-    const base = stays(verdict) ? home : this.#newBase(claim)
+    const [base, verdict] = this.#choose(all, home, claim)
     const retries = claim.world > 1 ? findRetried(all, claim) : null
     const followsTraining =
       verdict === 'follows' && claim.role === '' && !claim.pinned && this.trained.has(home)
-    const launch: Launch = { members: [member], base, retries, followsTraining }
+    const isRestart = verdict === 'restart'
+    const launch: Launch = { members: [member], base, retries, followsTraining, isRestart }
     group.launches.push(launch)
-    group.byBase.set(base, [...(group.byBase.get(base) ?? []), launch].slice(-LAUNCHES_COMPARED))
+    const ofRun = [...(group.byBase.get(base) ?? []), launch]
+    // How the run began matters however many retries follow.
+    group.byBase.set(base, ofRun.length > LAUNCHES_COMPARED ? ofRun.toSpliced(1, 1) : ofRun)
     return [launch, verdict]
+  }
+
+  #choose(all: readonly Launch[], home: string, claim: RunClaim): [base: string, Verdict] {
+    const { byBase, newest = '' } = this.#groupOf(claim)
+    const historyOf = (base: string): History => ({
+      all,
+      before: (byBase.get(base) ?? []).filter(hasCounted),
+      isTrained: this.trained.has(base),
+    })
+    const retry = judgeLater(historyOf(newest), claim)
+    if (retry !== null) return [newest, retry]
+    const verdict = judge(historyOf(home), claim)
+    if (stays(verdict)) return [home, verdict]
+    const base = this.#newBase(claim)
+    this.#opening.set(base, claim)
+    return [base, verdict]
   }
 
   /** Roles and pools belong to the training that is running, if there is exactly one. */
@@ -123,6 +178,20 @@ class Job {
 
 /** False if its `init()` raised. */
 const hasCounted = ({ members }: Launch): boolean => members.some((one) => one.run !== null || !one.hasExited)
+
+/** See `Placement.earlier`. */
+function resumedMeeting({ launches, byBase }: Group, launchId: string, mine: RunClaim): string {
+  if (mine.role !== '' || (mine.resumes !== 'key' && mine.resumes !== 'first')) return ''
+  const runs = [...(byBase.get(mine.home) ?? []), ...launches.slice(-LAUNCHES_COMPARED)]
+    .filter(({ members }) => members[0].claim.claim !== launchId)
+    .flatMap(({ members }) => members.flatMap(({ run }) => run ?? []))
+  const hasKey = (named: string): boolean =>
+    (['project', 'key'] as const).every((part) => partOf(named, part) === partOf(mine.named, part))
+  const found = runs.findLast((run) =>
+    mine.resumes === 'key' ? hasKey(run.named) : run.meeting === mine.home,
+  )
+  return found?.meeting ?? ''
+}
 
 /** The open run of a live process that passed the same key. */
 function runOfKey(launches: readonly Launch[], mine: RunClaim): { base: string; nth: number } | undefined {

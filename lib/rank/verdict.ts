@@ -1,35 +1,42 @@
-/** Whether a new launch logs to the job's first run (guarantee 8). Pure. */
+/** Whether a new launch continues the job's first or newest run (guarantee 8). Pure. */
 import type { RunClaim } from './claim.ts'
-import { namesAnother, namesAnotherKey, partOf } from './job.ts'
-import { hasFailed, hasSameStart, repeats, seatOf, type Launch, type Member } from './launch.ts'
+import { compare, isDeclared, isRetry, type Difference, type History } from './continuing.ts'
+import { hasFailed, hasSameStart, peerOf, seatOf, type Launch } from './launch.ts'
 
 /**
- * `restart`: it is the next attempt. `follows`: it is another program, whose steps may replace earlier ones.
- * `nodes`: it should have its own run, but its nodes cannot agree on that.
+ * `restart` (by a launcher), `retry` and `resume`: it is the next attempt. `follows`: it is another program,
+ * whose steps may replace earlier ones. `nodes`: it should have its own run, but its nodes cannot agree.
  */
-const STAYING = ['first', 'restart', 'follows', 'nodes'] as const
-type Leaving = 'several' | 'running' | 'trial' | 'name' | 'config' | 'training' | 'drop-in'
-export type Verdict = (typeof STAYING)[number] | Leaving
+const STAYING = ['first', 'restart', 'retry', 'resume', 'follows', 'nodes'] as const
+export type Verdict = (typeof STAYING)[number] | 'several' | 'running' | 'trial' | Difference
 
 export const stays = (verdict: Verdict): boolean => STAYING.some((one) => one === verdict)
 
-/** The earlier launches of the claim's role, oldest first. */
-export interface History {
-  all: readonly Launch[]
-  /** Those in the run that the claim might continue. */
-  before: readonly Launch[]
-  /** A framework integration has trained in that run. */
-  isTrained: boolean
+/** A trial is never retried, and only its own node would know of the failure of a rank. */
+export const isRetriable = ({ kind, nodes, spawner, world }: RunClaim): boolean =>
+  kind !== 'side' && nodes === 1 && (spawner === 0 || world > 1)
+
+/** For a run after the first, which stays open only after a failure. Null: it is not continued. */
+export function judgeLater(history: History, mine: RunClaim): Verdict | null {
+  const last = history.before.at(-1)
+  if (last?.members.some(hasFailed) !== true || !isRetriable(mine) || hasSeveralRuns(history.before))
+    return null
+  const verdict = judgeAfter(last, history, mine)
+  return verdict === 'restart' || verdict === 'retry' ? verdict : null
 }
 
+/** Nothing shows whether a script of several runs will repeat them or skip them. */
+const hasSeveralRuns = (launches: readonly Launch[]): boolean =>
+  launches.some(({ members }) => members.some(({ run }) => (run?.nth ?? 0) > 0))
+
+/** For the job's first run. */
 export function judge(history: History, mine: RunClaim): Verdict {
   // Each node decides alone, so it may use only launches that the other nodes have seen too.
   const shared = history.before.filter(({ members }) => mine.nodes === 1 || members[0].claim.nodes !== 1)
   const before = shared.length > 0 ? shared : history.before
   const last = before.at(-1)
   if (last === undefined) return 'first'
-  // Nothing shows whether a script of several runs will repeat them or skip them.
-  if (before.some(({ members }) => members.some(({ run }) => (run?.nth ?? 0) > 0))) return 'several'
+  if (hasSeveralRuns(before)) return 'several'
   const verdict = judgeAfter(last, { ...history, before }, mine)
   if (stays(verdict)) return verdict
   if (mine.pinned) return seatOf(last, mine.rank)?.run?.exit === 0 ? 'follows' : 'restart'
@@ -45,8 +52,8 @@ function isKnownToAll(last: Launch, mine: RunClaim): boolean {
 
 function judgeAfter(last: Launch, history: History, mine: RunClaim): Verdict {
   const restarted = findRestarted(history.all, mine)
-  if (restarted !== undefined) return restarted.base === last.base ? 'restart' : 'several'
-  const peer = seatOf(last, mine.rank) ?? seatOf(last, 0) ?? last.members[0]
+  if (restarted.length > 0) return restarted.every(({ base }) => base === last.base) ? 'restart' : 'several'
+  const peer = peerOf(last, mine)
   // Ranks of one launcher reach their next program at different times.
   const isRunning = history.before.some((launch) => {
     const isSame = hasSameStart(launch, mine)
@@ -54,42 +61,21 @@ function judgeAfter(last: Launch, history: History, mine: RunClaim): Verdict {
   })
   if (isRunning && mine.role !== '' && mine.world > 1) return 'first'
   const isSpawned = mine.spawner !== 0 && (mine.world === 1 || mine.spawner === peer.claim.spawner)
-  const isEvaluation = mine.kind === 'evaluation' && mine.world > 1
-  if (mine.kind === 'side' || (isSpawned && mine.role + mine.under === '' && !isEvaluation)) return 'trial'
+  const isOfTrainer = (mine.kind === 'evaluation' || mine.kind === 'continuation') && mine.world > 1
+  if (mine.kind === 'side' || (isSpawned && mine.role + mine.under === '' && !isOfTrainer)) return 'trial'
   if (isRunning) return 'running'
-  if (!isSpawned && last.members.some(hasFailed) && isRetryOf(peer.claim, mine)) return 'restart'
-  return differenceFrom(last, peer, history, mine) ?? (hasFailed(peer) ? 'restart' : 'follows')
+  if (!isSpawned && isRetry(history, mine)) return mine.managed ? 'restart' : 'retry'
+  return isDeclared(history, mine) ? 'resume' : compare(history, last, mine)
 }
 
-/** The launch that torchrun has replaced. Its count stays the same when nodes join or leave. */
-function findRestarted(all: readonly Launch[], mine: RunClaim): Launch | undefined {
-  const last = all.findLast(({ members }) =>
+/** The launches of a torchrun that has restarted. Its count stays the same when nodes join or leave. */
+function findRestarted(all: readonly Launch[], mine: RunClaim): Launch[] {
+  const own = all.filter(({ members }) =>
     members.some(({ claim }) => claim.id === mine.id && claim.launcher === mine.launcher),
   )
-  if (last === undefined || mine.restarts === null) return undefined
-  const { restarts, world } = last.members[0].claim
-  return mine.restarts > (restarts ?? 0) || (mine.launcher !== '' && world !== mine.world) ? last : undefined
+  const last = own.at(-1)?.members[0].claim
+  if (last === undefined || mine.restarts === null) return []
+  return mine.restarts > (last.restarts ?? 0) || (mine.launcher !== '' && last.world !== mine.world)
+    ? own
+    : []
 }
-
-/** A name or config may have a timestamp, but a retry keeps its project and key. */
-const isRetryOf = (failed: RunClaim, mine: RunClaim): boolean =>
-  repeats(failed, mine) &&
-  (['named', 'labels'] as const).every(
-    (by) =>
-      !namesAnotherKey(mine[by], failed[by]) && partOf(mine[by], 'project') === partOf(failed[by], 'project'),
-  )
-
-function differenceFrom(last: Launch, peer: Member, history: History, mine: RunClaim): Leaving | null {
-  const theirs = peer.claim
-  if (namesAnother(mine.named, theirs.named) || namesAnother(mine.labels, theirs.labels)) return 'name'
-  if (mine.role !== '') return null
-  if (mine.kind === 'drop-in') return 'drop-in'
-  // Integrations pass no config. A test belongs to the training before it.
-  const isLaterTest = mine.kind === 'evaluation' && history.all.at(-1) !== last
-  if (history.isTrained && (mine.kind === 'training' || isLaterTest)) return 'training'
-  if (mine.config !== theirs.config && (mine.config !== '' || mine.under === '')) return 'config'
-  // If only other ranks describe the run, this one cannot tell what they will pass.
-  return last.members.some(({ claim }) => givenBy(claim) > givenBy(theirs)) ? 'config' : null
-}
-
-const givenBy = ({ named, config }: RunClaim): number => named.length + config.length

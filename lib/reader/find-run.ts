@@ -153,9 +153,17 @@ function byWord(word: string, runs: readonly FoundRun[], parent: string): FoundR
   return soleMeaning(word, byLabel, parent) ?? onlyOne(word, runs, parent)
 }
 
-/** What a key means: in each project, the newest run that has it. `runs` are oldest first. */
-export const newestByKey = (key: string, runs: readonly FoundRun[], parent: string): Map<string, FoundRun> =>
-  newestOf(key, withLabels(runs, parent))
+/**
+ * What a key means: in each project, the newest run that has it. `runs` are oldest first.
+ * @param byAlias Whether a run that has it as an alias counts too.
+ */
+export function newestByKey(
+  key: string, runs: readonly FoundRun[], parent: string, byAlias = false,
+): Map<string, FoundRun> {
+  const labeled = withLabels(runs, parent).map(([found, labels]): [FoundRun, Labels] =>
+    [found, byAlias && labels.aliases?.includes(key) === true ? { ...labels, key } : labels])
+  return newestOf(key, labeled)
+}
 
 function newestOf(key: string, labeled: readonly [FoundRun, Labels][]): Map<string, FoundRun> {
   const newest = new Map<string, FoundRun>()

@@ -9,6 +9,7 @@ export interface Labels {
   project: string
   key: string
   name: string
+  aliases?: string[]
 }
 
 /** In the order of `runs`, without those that have no readable status yet. */
@@ -34,7 +35,12 @@ function readLabels(dir: string, catalog: Catalog<Labels> | null): Labels | null
     const key = readEndpoint(dir)?.key
     return key === undefined ? null : { project: 'default', key, name }
   }
-  const labels = { project: status.project, key: status.key, name }
+  const labels = {
+    project: status.project,
+    key: status.key,
+    name,
+    ...(status.aliases && { aliases: status.aliases }),
+  }
   if (!hasUnreadableEdits(dir)) catalog?.add(dir, fingerprint, labels, [])
   return labels
 }

@@ -27,7 +27,7 @@ export interface Replacement {
 export interface RunStatus {
   run: string
   key: string
-  /** Other keys that its ranks have passed, by which a resume finds it. */
+  /** Other IDs that its drop-ins have accepted, by which a resume finds it. */
   aliases?: string[]
   project: string
   name: string

@@ -13,6 +13,7 @@ import {
 } from '../lock/index.ts'
 import { checkTransition, type SessionState } from './core-session.ts'
 import type { FinalStatus } from './core-status.ts'
+import { ALIASES_MAX } from './limits.ts'
 
 /** Body of a `session` note; the last one in the ledger is the session's state. */
 export interface SessionNote {
@@ -20,6 +21,8 @@ export interface SessionNote {
   key: string
   project: string
   name: string
+  /** Other IDs that its drop-ins have accepted. They find the run, and are not locked. */
+  aliases?: string[]
   /** Term of the key's lock, 0 for a generated key, which needs none. */
   keyTerm: number
   /** The key came from a flag, the environment or init(), not from us. */
@@ -125,7 +128,10 @@ export class Session {
     return this.mutex.runExclusive(async () => {
       const { note } = this
       if (note.state !== 'live') return
-      const { key = note.key, project = note.project, name = note.name } = open
+      const { key: given = note.key, project = note.project, name = note.name } = open
+      // A script that resumes the run by its ID or an alias does not rename it.
+      const isKnown = given === this.options.run || note.aliases?.includes(given) === true
+      const key = isKnown ? note.key : given
       const moved = key !== note.key || project !== note.project
       if (!moved && name === note.name) return
       this.note = { ...note, project, name }
@@ -136,6 +142,17 @@ export class Session {
         if (!(error instanceof RankzeroError) || error.code !== 'COLLISION') throw error
         await this.move('refused', { reason: error.message })
       }
+    })
+  }
+
+  addAliases(keys: readonly string[]): Promise<void> {
+    return this.mutex.runExclusive(async () => {
+      const { aliases: known = [], key, state } = this.note
+      const others = keys.filter((one) => one !== key && one !== this.options.run)
+      const aliases = [...new Set([...known, ...others])].slice(0, ALIASES_MAX)
+      if (state !== 'live' || aliases.length === known.length) return
+      this.note = { ...this.note, aliases }
+      await this.options.commit(this.note)
     })
   }
 

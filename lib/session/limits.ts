@@ -25,3 +25,5 @@ export const RUN_LINGER_MS = 750
  * another aggregator.
  */
 export const ACK_LINGER_MS = 100
+/** One ID per rank of a large job. Each is in status.json, and takes two requests in a bucket. */
+export const ALIASES_MAX = 4096

@@ -5,6 +5,7 @@ import type { Bodies, Origin } from '../record/index.ts'
 import type { EndFacts } from '../session/core-ends.ts'
 import type { DrainFacts } from '../session/core-session.ts'
 import { asksForName } from './membership/archive-summary.ts'
+import { isInherited } from './membership/members.ts'
 import type { State } from './index.ts'
 import type { Role } from './model.ts'
 import { worldSizeOf } from './membership/roles.ts'
@@ -105,7 +106,14 @@ export function askedByInit(state: State): { seen: number; asked: Bodies['open']
   return { seen, asked: (first?.open ?? null) as Bodies['open'] | null }
 }
 
-/** … as far as no flag or variable has said it. */
+/** The IDs by which the drop-ins of the newest ranks know the run. */
+export const aliasesOf = ({ roster }: State): string[] =>
+  roster.recent.flatMap((member) => {
+    const alias = member.unpack().open?.['alias']
+    return typeof alias === 'string' && !isInherited(member) ? [alias] : []
+  })
+
+/** What init() asked for, as far as no flag or variable has said it. */
 export const unsaid = (
   { key, project, name }: Bodies['open'], said: Record<'key' | 'project' | 'name', string | null>,
 ): Pick<Bodies['open'], 'key' | 'project' | 'name'> => ({

@@ -64,3 +64,16 @@ it('a later stage that is killed takes the failure of COMMAND, and a finished on
   expect(runsOf(lines, facts).map(({ over }) => over)).toEqual([true, false])
   expect(runsOf(lines.slice(0, 2), facts).map(({ over }) => over)).toEqual([false])
 })
+
+it.each<[string, Partial<JobRun>, isRetriable: boolean, hadExited: boolean, over: boolean]>([
+  ['has succeeded', { exit: 0 }, true, true, true],
+  ['may still fail', { exit: 0 }, true, false, false],
+  ['has failed', { exit: 1 }, true, true, false],
+  ['has failed after end()', { exit: 0, failed: true }, true, true, false],
+  ['has failed before a newer one began', { exit: 1 }, false, true, true],
+])('a later run stays open only for a retry: its program %s', (_, end, isRetriable, hadExited, over) => {
+  const lines = [line({ base: 'later' }), line({ base: 'later', ...end })]
+  const facts = { job: JOB, isAlive: () => false, ageOf: () => 0 }
+  expect(runsOf(lines, { ...facts, isRetriable: () => isRetriable, hadExited: () => hadExited }))
+    .toMatchObject([{ over }])
+})

@@ -13,8 +13,39 @@ attempt = int(os.environ.get("TORCHELASTIC_RESTART_COUNT", "0"))
 metric = "%d.%d" % (line["at"], attempt)
 
 
-def own(text):
-    return "%s %d" % (text, rank) if text and line.get("perRank") else text
+def fit_lightning(options):
+    import lightning
+    import torch
+    from rankzero.lightning import RankzeroLogger
+
+    class Model(lightning.LightningModule):
+        def training_step(self, batch):
+            self.log(metric, 1.0)
+
+        def configure_optimizers(self):
+            return torch.optim.SGD([torch.ones(1, requires_grad=True)])
+
+    settings = {"max_epochs": 1, "log_every_n_steps": 1, "enable_checkpointing": False, "accelerator": "cpu"}
+    lightning.Trainer(logger=RankzeroLogger(**options), **settings).fit(
+        Model(), torch.utils.data.DataLoader([0])
+    )
+
+
+def fit_transformers(options):
+    import torch
+    import transformers
+    from rankzero.transformers import RankzeroCallback
+
+    class Model(torch.nn.Linear):
+        def forward(self, x):
+            trainer.log({metric: 1})
+            return {"loss": self.weight.sum()}
+
+    args = transformers.TrainingArguments("out", max_steps=1, save_strategy="no", report_to=[], use_cpu=True)
+    trainer = transformers.Trainer(
+        Model(1, 1), args, train_dataset=[{"x": 0}], callbacks=[RankzeroCallback(**options)]
+    )
+    trainer.train()
 
 
 def wait_for(path):
@@ -22,12 +53,13 @@ def wait_for(path):
         time.sleep(0.02)
 
 
-if rank == 0 or not line.get("rankZeroOnly"):
-    options = {"name": own(line.get("name")), "config": line.get("config") and {"c": own(line["config"])}}
-    if line.get("dropIn"):
+for options in line["options"][rank : rank + 1]:
+    if line["client"] != "python":
+        {"lightning": fit_lightning, "transformers": fit_transformers}[line["client"]](options)
+    elif line.get("dropIn"):
         rankzero.wandb.init(**options).log({metric: 1})
     else:
-        rankzero.init(key=line.get("key"), role=line.get("role"), **options).log({metric: 1})
+        rankzero.init(role=line.get("role"), **options).log({metric: 1})
 open("%s.%d" % (metric, rank), "w").close()
 for other in range(line["world"]):
     wait_for("%s.%d" % (metric, other))

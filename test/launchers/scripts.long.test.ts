@@ -1,36 +1,54 @@
 /** A sample of the launch scripts of rank/placement.test.ts, with real launchers and the wheel. */
+import { symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { RANKZERO, WheelPlace } from '../packages/wheel.ts'
 import { script as write } from '../python/kit.ts'
-import { expectedRuns, generate, type Line, type Script } from '../rank/scripts.ts'
+import {
+  faultsOf,
+  generate,
+  optionsOf,
+  ranksOf,
+  type Line,
+  type Outcome,
+  type Script,
+} from '../rank/scripts.ts'
 import { until, type Place } from '../scenario/harness.ts'
 import { hosts } from '../setup/netns.ts'
 import { launcherPlace } from './kit.ts'
 
 const WORKER = join(import.meta.dirname, 'script_line.py')
+const NODE_WORKER = join(import.meta.dirname, 'script-line.js')
 const PARENT = 'import rankzero, subprocess, sys; rankzero.init(); subprocess.run(sys.argv[1:])'
 
-function commandOf({ by, world, port, args, restarts }: Line, nodes: number): string {
-  const program = `${WORKER} ${args.join(' ')}`
-  const torchrun = `torchrun --nproc-per-node ${world / nodes} --max-restarts ${restarts ? 1 : 0}`
+type Client = 'python' | 'node' | 'lightning' | 'transformers'
+
+/** What the worker needs to know. */
+function planOf(line: Line, at: number, client: Client = 'python'): string {
+  const options = Array.from({ length: ranksOf(line) }, (_, rank) => optionsOf(line, rank))
+  return `LINE='${JSON.stringify({ ...line, at, client, options })}'`
+}
+
+function commandOf({ by, world, port, script, args, restarts }: Line, nodes: number, client: Client): string {
+  const program = `${client === 'node' ? 'node' : 'python'} ${script} ${args.join(' ')}`
+  const torchrun = `torchrun --no-python --nproc-per-node ${world / nodes} --max-restarts ${restarts ? 1 : 0}`
   const where = `--nnodes ${nodes} --node-rank $NODE --master-addr $HEAD --master-port ${29500 + port}`
   const variables = `WORLD_SIZE=${world} LOCAL_WORLD_SIZE=${world / nodes} MASTER_ADDR=$HEAD`
   const each = `RANK=$((r + NODE)) LOCAL_RANK=$r ${variables} MASTER_PORT=${29500 + port}`
   return {
-    python: `python ${program}`,
+    python: program,
     torchrun: `${torchrun} ${where} ${program}`,
     standalone: `${torchrun} --standalone ${program}`,
-    mpirun: `mpirun.openmpi --oversubscribe -n ${world} python ${program}`,
-    hand: `for r in $(seq 0 ${world / nodes - 1}); do ${each} python ${program} & done; wait`,
+    mpirun: `mpirun.openmpi --oversubscribe -n ${world} ${program}`,
+    hand: `for r in $(seq 0 ${world / nodes - 1}); do ${each} ${program} & done; wait`,
   }[by]
 }
 
 const awaitFile = (path: string): string => `until [ -e ${path} ]; do sleep 0.05; done`
 
-function shellOf({ lines, nodes }: Script): string {
+function shellOf({ lines, nodes }: Script, client: Client): string {
   const text = lines.map((line, at) => {
-    const command = `(export LINE='${JSON.stringify({ ...line, at })}'; ${commandOf(line, nodes)})`
+    const command = `(export ${planOf(line, at, client)}; ${commandOf(line, nodes, client)})`
     if (line.background) return `${command} & ${awaitFile(`begun-${at}`)}`
     const others = Array.from({ length: nodes }, (_, node) => awaitFile(`done-${at}.${node}`))
     return [command, `touch over-${at}.$NODE`, 'wait', `touch done-${at}.$NODE`, ...others].join('\n')
@@ -39,13 +57,13 @@ function shellOf({ lines, nodes }: Script): string {
 }
 
 /** Runs a shell script under one `rankzero run` on the first host. `remote COMMAND` stands for srun. */
-async function runOnHosts(place: Place, command: string, before: string[] = []): Promise<string> {
+async function runOnHosts(place: Place, command: string, before = ['--']): Promise<string> {
   const net = await hosts(2)
   onTestFinished(() => net.dispose())
   const { pid } = net.start(1, ['sleep', '600']).child
   const enter = `nsenter -t ${pid} -n -u -m env -C "$PWD" NODE=1 RANKZERO_LOCK_DIR="$PWD/locks-1"`
   const remote = `cd ${place.root}; remote() { ${enter} "$@"; }`
-  const argv = [RANKZERO, 'run', '--exit-timeout', '120', '--', ...before, 'bash']
+  const argv = [RANKZERO, 'run', '--exit-timeout', '120', ...before, 'bash']
   const isWide = command.includes('remote')
   const env = { ...place.env, NODE: '0', HEAD: net.name(0), ...(isWide && { SLURM_NNODES: '2' }) }
   write(place, `#!/bin/bash\n${remote}\nshift; remote sh -c "$*"`, 'remote-shell')
@@ -62,59 +80,79 @@ function newPlace(): Place {
   return place
 }
 
-/** Each attempt with the number of its ranks, by run. */
-function storedRuns(place: Place): string[] {
-  const attemptsOf = (run: string) => place.picture(run)!.metrics.map((one) => `${one.metric}×${one.count}`)
-  return place
-    .runs()
-    .map((run) => attemptsOf(run).sort().join())
-    .sort()
+function storedRuns(place: Place): Outcome[] {
+  return place.runs().map((run) => {
+    const counts = place.picture(run)!.metrics.flatMap(({ metric, count }) => {
+      const attempt = /\d+\.\d$/.exec(metric)?.[0]
+      return attempt === undefined ? [] : [[attempt, count] as const]
+    })
+    return Object.fromEntries(counts)
+  })
 }
 
-async function expectScript(script: Script): Promise<void> {
+async function expectScript(script: Script, client: Client = 'python'): Promise<void> {
   const place = newPlace()
-  write(place, shellOf(script), 'lines.sh')
+  write(place, shellOf(script, client), 'lines.sh')
+  for (const name of ['train', 'test'])
+    symlinkSync(client === 'node' ? NODE_WORKER : WORKER, join(place.root, name))
   const command = script.nodes === 2 ? 'remote bash lines.sh & bash lines.sh; wait' : 'bash lines.sh'
-  const stderr = await runOnHosts(place, command, script.parent ? ['python', '-c', PARENT] : [])
-  const ranksOf = ({ rankZeroOnly, world }: Line) => (rankZeroOnly ? 1 : world)
-  const wanted = expectedRuns(script).map((run) =>
-    run.map((attempt) => `${attempt}×${ranksOf(script.lines[parseInt(attempt)]!)}`).join(),
-  )
-  expect(storedRuns(place), `${JSON.stringify(script)}\n${stderr}`).toEqual(wanted.sort())
+  const flags = script.resumed ? ['--key', 'k', '--resume', 'allow'] : []
+  const stderr = await runOnHosts(place, command, [
+    ...flags,
+    '--',
+    ...(script.parent ? ['python', '-c', PARENT] : []),
+  ])
+  expect(faultsOf(script, storedRuns(place)), `${JSON.stringify(script)}\n${stderr}`).toEqual([])
 }
 
 it.each(Array.from({ length: 16 }, (_, i) => i + 1))('random script %i', (seed) =>
   expectScript(generate(seed)),
 )
 
-const stage = (by: Line['by'], config: string, more = {}): Line => ({
+/** The first short script in which one training is given up, and the next is retried with a resume option. */
+function withCrashes(by: Line['by']): Script {
+  for (let seed = 1; ; seed++) {
+    const script = generate(seed, by)
+    const [first, second, retry, more] = script.lines
+    const isRetried = second?.training === 1 && retry?.args.includes('step-1.pt') === true
+    if (first?.fails && !first.background && isRetried && more === undefined) return script
+  }
+}
+
+it.each([
+  ['node', 'mpirun'],
+  ['lightning', 'python'],
+  ['transformers', 'python'],
+] as const)('a random script with crashes, in %s', (client, by) => expectScript(withCrashes(by), client))
+
+const stage = (by: Line['by'], training: number, more: Partial<Line> = {}): Line => ({
+  training,
   by,
   world: 2,
   port: 0,
+  script: 'train',
   args: [],
-  config,
+  config: { training },
+  ranks: 'all',
   ...more,
 })
 
 it('a retry and two stages, with torchrun and mpirun', () =>
   expectScript({
-    lines: [stage('mpirun', 'a', { fails: true }), stage('torchrun', 'b'), stage('mpirun', 'c')],
+    lines: [stage('mpirun', 0, { fails: true }), stage('mpirun', 1, { fails: true }), stage('torchrun', 1)],
     nodes: 1,
-    parent: false,
   }))
 
 it.each(['hand', 'torchrun'] as const)('three stages on two nodes, started by %s', (by) =>
-  expectScript({ lines: ['a', 'b', 'c'].map((config) => stage(by, config)), nodes: 2, parent: false }),
+  expectScript({ lines: [0, 1, 2].map((n) => stage(by, n)), nodes: 2 }),
 )
 
 it('mpirun over a remote shell keeps one run, and warns', async () => {
   const place = newPlace()
   const mpirun =
     'mpirun.openmpi --mca plm_rsh_agent $PWD/remote-shell -H $HEAD,$(remote hostname) -x LINE -n 2'
-  const lines = ['a', 'b'].map(
-    (config, at) => `LINE='${JSON.stringify({ ...stage('mpirun', config), at })}' ${mpirun} python ${WORKER}`,
-  )
+  const lines = [0, 1].map((at) => `${planOf(stage('mpirun', at), at)} ${mpirun} python ${WORKER}`)
   const stderr = await runOnHosts(place, ['chmod +x remote-shell', ...lines].join('\n'))
   expect(stderr).toContain('its nodes cannot agree on a new run')
-  expect(storedRuns(place)).toEqual(['0.0×2,1.0×2'])
+  expect(storedRuns(place)).toEqual([{ '0.0': 2, '1.0': 2 }])
 })

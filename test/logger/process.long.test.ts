@@ -333,7 +333,8 @@ describe('places and leftovers', () => {
       expect(code, err).toBe(0)
       expect(err).not.toMatch(/cannot open a journal|no journal could be opened/)
       const runtime = expect.objectContaining({ node: process.versions.node, directory: process.cwd() })
-      expect(bodies(Kind.open)).toEqual([{ source: 'single', project: 'p', config: { lr: 0.1 }, runtime }])
+      expect(bodies(Kind.open))
+        .toEqual([{ source: 'single', project: 'p', config: { lr: 0.1 }, runtime, restarted: false }])
       expect(bodies(Kind.end)).toEqual([{ exit: 0, logged: 2700, refused: 1 }])
     } finally {
       execFileSync('umount', ['-l', dir])

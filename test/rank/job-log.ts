@@ -1,6 +1,8 @@
 /** The log of one node, as simulated processes would write it. */
 import {
   commandDigests,
+  configDigest,
+  describeProgram,
   identify,
   namedOf,
   place,
@@ -16,7 +18,9 @@ export const HOME = 'f'.repeat(32)
 /** As on macOS, nothing is known about other processes. */
 export const FACTS: Facts = { pid: 9, procStart: 0, bootId: '', uid: 0, ancestors: [] }
 
-export interface Call extends Partial<RunClaim> {
+export interface Call extends Partial<Omit<RunClaim, 'config'>> {
+  script?: string
+  config?: unknown
   env?: Env
   args?: string[]
   code?: { project?: unknown; name?: unknown; key?: unknown }
@@ -25,6 +29,7 @@ export interface Call extends Partial<RunClaim> {
 export class JobLog {
   readonly events: JobEvent[] = []
   readonly #name: string
+  readonly #named = new Map<string, string>()
   #exited: string[] = []
 
   constructor(name = '') {
@@ -32,7 +37,8 @@ export class JobLog {
   }
 
   /** A process calls `init()` for the first time. */
-  init({ env = {}, args = [], code = {}, ...fields }: Call, begins = true): Placement & { claim: string } {
+  init(call: Call, begins = true): Placement & { claim: string } {
+    const { env = {}, script = 'train', args = [], code = {}, config, ...fields } = call
     const identity = identify(env, FACTS)
     const claim: RunClaim = {
       ...startOf(env, FACTS, identity, true),
@@ -46,26 +52,33 @@ export class JobLog {
       plain: identity.source === 'single',
       pinned: false,
       spawner: 0,
-      command: commandDigests(['train.py', ...args]),
+      command: commandDigests([script, ...args]),
+      program: describeProgram([script, ...args], config),
       named: namedOf(code),
       labels: '-.-.-',
-      config: '',
+      config: configDigest(config),
       ...fields,
     }
     this.events.push({ ...claim, exited: this.#exited })
     this.#exited = []
     const placed = { ...place(this.events).get(claim.claim)!, claim: claim.claim }
-    if (begins)
-      this.events.push({ claim: claim.claim, base: placed.base, nth: placed.nth, named: claim.named })
+    this.#named.set(claim.claim, claim.named)
+    if (begins) this.#report(placed, {})
     return placed
   }
 
   /** @param exit Null: it is killed. */
-  exit({ claim, base, nth }: Pick<Placement, 'base' | 'nth'> & { claim: string }, exit: number | null): void {
-    if (exit !== null) this.events.push({ claim, base, nth, named: '-.-.-', exit })
-    this.#exited.push(claim)
+  exit(placed: Placed, exit: number | null, more: { failed?: true } = {}): void {
+    if (exit !== null) this.#report(placed, { exit, ...more })
+    this.#exited.push(placed.claim)
+  }
+
+  #report({ claim, base, nth }: Placed, end: object): void {
+    this.events.push({ claim, base, nth, meeting: base, named: this.#named.get(claim)!, ...end })
   }
 }
+
+type Placed = Pick<Placement, 'base' | 'nth'> & { claim: string }
 
 export const byHand = (rank: number, world: number, port = 0, local = world): Env => ({
   RANK: `${rank}`,

@@ -1,15 +1,22 @@
 /** Guarantee 8: which run each launch gets. Both clients replay every log of this file. */
 import { expect, it } from 'vitest'
-import { identify, namedOf, place, startOf, type Env } from '../../lib/rank/index.ts'
+import { identify, namedOf, place, retriableBases, startOf, type Env } from '../../lib/rank/index.ts'
 import { python } from '../python/kit.ts'
 import { random } from '../scenario/harness.ts'
 import { sized } from '../setup/tier.ts'
 import { byHand, byMpirun, byTorchrun, FACTS, HOME, JobLog, type Call } from './job-log.ts'
-import { expectedRuns, generate, type Line, type Script } from './scripts.ts'
+import { faultsOf, generate, optionsOf, ranksOf, type Line, type Outcome, type Script } from './scripts.ts'
 
 /** What the process does before the next one calls `init()`. By default, it finishes and exits. */
 type Step = Call & {
-  after?: 'lives' | 'fails' | 'is killed' | 'raises' | 'trains' | 'dies in its second run'
+  after?:
+    | 'lives'
+    | 'fails'
+    | 'fails after end()'
+    | 'is killed'
+    | 'raises'
+    | 'trains'
+    | 'dies in its second run'
 }
 
 const rank = (n: number, more: Step = {}, port = 0): Step => ({ env: byHand(n, 2, port), ...more })
@@ -21,25 +28,65 @@ const torchrun = (n: number, launcher: number, more: Step = {}, restarts = 0, wo
 const onNodes = (nodes: number, more: Step = {}): Step => ({ env: byHand(0, nodes, 0, 1), ...more })
 const [X, Y] = [{ config: 'x' }, { config: 'y' }]
 const [LIVES, FAILS] = [{ after: 'lives' }, { after: 'fails' }] as const
+const TEST = { script: 'test' }
+const RESUMED = { resumes: 'job' } as const
+const BY_KEY = { code: { key: 1 }, resumes: 'key' } as const
+const named = (name: string, more: Step = {}): Step => ({ code: { name }, ...more })
+const from = (resume: string, more: Step = {}): Step => ({
+  args: ['--resume', resume],
+  config: { resume },
+  ...more,
+})
 
 /** The run of each process as a letter, A being the job's first, and the last verdict that was made. */
 const CASES: [what: string, Step[], runs: string, verdict: string][] = [
   ['ranks with different names', [rank(0, { code: { name: 'a' } }), rank(1, Y)], 'AA', 'first'],
   ['two stages on one port', [...pair(X), ...pair(Y)], 'AABB', 'config'],
   ['a rank that is a program ahead', [rank(0, X), rank(0, Y), rank(1, X), rank(1, Y)], 'ABAB', 'config'],
-  ['… with equal configs', [rank(0, LIVES), rank(1), rank(1)], 'AAA', 'follows'],
+  ['… with equal configs', [rank(0, LIVES), rank(1), rank(1)], 'AAB', 'repeat'],
   ['trials on two ports', [rank(0, LIVES), rank(1, LIVES, 1), rank(1), rank(0, {}, 1)], 'ABAB', 'running'],
   ['a duplicate of a live rank', [...pair(LIVES), rank(1)], 'AAA', 'first'],
   ['rank 0 only, then all ranks', [torchrun(0, 1, X), torchrun(1, 2, Y), torchrun(0, 2, Y)], 'ABB', 'config'],
   ['… by hand', [rank(0, X), ...pair(Y)], 'ABB', 'config'],
   ['a config on rank 0 only', [rank(0, X), rank(1), rank(1), rank(0, Y)], 'AABB', 'config'],
-  ['an equal config', [X, Y, X], 'ABA', 'follows'],
-  ['… of a later run', [X, Y, Y], 'ABC', 'config'],
-  ['no name after a name', [{ code: { name: 'a' } }, {}], 'AA', 'follows'],
+  ['a new script with an equal config', [X, Y, { ...X, ...TEST }], 'ABA', 'follows'],
+  ['… of a later run', [X, Y, { ...Y, ...TEST }], 'ABC', 'config'],
+  ['… of two runs', [X, X, { ...X, ...TEST }], 'ABC', 'script'],
+  ['… and no name after a name', [named('a', X), { ...X, ...TEST }], 'AA', 'follows'],
+  ['a new script without a config', [{}, TEST], 'AB', 'script'],
+  ['other arguments with an equal config', [X, { ...X, args: ['--test'] }], 'AB', 'arguments'],
+  ['a command that repeats after a success', [X, X], 'AB', 'repeat'],
+  ['… in a resumed job', [X, { ...X, ...RESUMED }], 'AA', 'resume'],
+  ['… with a resume option', [X, from('a', X)], 'AA', 'resume'],
+  ['… that is in its config', [{}, from('a')], 'AB', 'config'],
+  ['… that fits two runs', [X, X, from('a', X)], 'ABC', 'repeat'],
+  ['a resume by key', [{ code: { key: 1 } }, X, { ...BY_KEY, ...Y }], 'ABA', 'resume'],
+  ['… of another run', [FAILS, BY_KEY], 'AB', 'name'],
+  ["a resume by the first run's ID", [X, { ...BY_KEY, resumes: 'first' }], 'AA', 'resume'],
   ['another project', [{}, { code: { project: 'p' } }], 'AB', 'name'],
   ['a name in the environment', [{}, { labels: namedOf({ name: 'b' }) }], 'AB', 'name'],
-  ['a retry with added arguments', [FAILS, { ...Y, code: { name: 'b' }, args: ['-r'] }], 'AA', 'restart'],
-  ['a retry after a kill', [{ after: 'is killed' }, Y], 'AA', 'restart'],
+  ['a variant after a failure', [FAILS, { args: ['--lr', '2'] }], 'AB', 'arguments'],
+  ['another config after a failure', [FAILS, Y], 'AB', 'config'],
+  ['another name after a failure', [named('a', FAILS), named('b', RESUMED)], 'AB', 'name'],
+  ['… with a resume option', [named('a', FAILS), named('b', from('a'))], 'AA', 'retry'],
+  ['… that another run has', [named('a', FAILS), named('b'), named('b', from('a'))], 'ABC', 'name'],
+  [
+    'many retries',
+    [FAILS, ...Array.from({ length: 70 }, (_, n) => from(`c${n}`, FAILS))],
+    'A'.repeat(71),
+    'retry',
+  ],
+  ['fine-tunes of two checkpoints', [from('a', FAILS), from('b')], 'AB', 'config'],
+  ['… which a resumed job takes for one', [from('a', FAILS), from('b', RESUMED)], 'AA', 'retry'],
+  ['a new rank, which has no name', [named('a', FAILS), rank(1)], 'AB', 'config'],
+  ['a retry after a kill', [{ after: 'is killed' }, {}], 'AA', 'retry'],
+  ['a retry of a script that had ended its run', [{ after: 'fails after end()' }, {}], 'AA', 'retry'],
+  ['a retry after a test', [{ ...X, ...FAILS }, { ...X, ...TEST }, X], 'AAA', 'retry'],
+  ['a retry of the first run after another', [FAILS, X, {}], 'ABA', 'retry'],
+  ['a retry of the newest run', [X, FAILS, { role: 'e' }, {}], 'ABAB', 'retry'],
+  ['… and of no other', [X, FAILS, Y, {}], 'ABCD', 'config'],
+  ['a restart by Ray', [named('a', FAILS), named('b', { managed: true })], 'AA', 'restart'],
+  ['a claim of an earlier release', [{ ...FAILS, program: undefined }, from('a')], 'AB', 'config'],
   [
     'another command after a failure',
     [
@@ -60,7 +107,7 @@ const CASES: [what: string, Step[], runs: string, verdict: string][] = [
   ],
   ['a retry with another key', [{ ...FAILS, code: { key: 1 } }, { code: { key: 2 } }], 'AB', 'name'],
   ['a retry in another project', [FAILS, { code: { project: 'p' } }], 'AB', 'name'],
-  ['a retry after a failure of the other rank', [rank(0), rank(1, FAILS), ...pair(Y)], 'AAAA', 'restart'],
+  ['a retry after a failure of the other rank', [rank(0), rank(1, FAILS), ...pair()], 'AAAA', 'retry'],
   [
     'a retry of one rank, then the next stage',
     [rank(0, { args: ['a'] }), rank(1, FAILS), rank(1), ...pair({ ...Y, args: ['b'] })],
@@ -70,19 +117,21 @@ const CASES: [what: string, Step[], runs: string, verdict: string][] = [
   ['a retry of several runs', [...pair({ after: 'dies in its second run' }), ...pair()], 'AABB', 'several'],
   ['a restart by torchrun', [torchrun(0, 1, LIVES), torchrun(0, 1, Y, 1)], 'AA', 'restart'],
   ['… with another size', [torchrun(0, 1), torchrun(2, 1, Y, 0, 3)], 'AA', 'restart'],
-  ['… of a later run', [X, torchrun(0, 1, FAILS), torchrun(0, 1, X, 1)], 'ABC', 'several'],
+  ['… of a later run', [X, torchrun(0, 1, FAILS), torchrun(0, 1, X, 1)], 'ABB', 'restart'],
+  ['… of two programs', [torchrun(0, 1, X), torchrun(0, 1, FAILS), torchrun(0, 1, X, 1)], 'ABC', 'several'],
   ['two programs under one torchrun', [torchrun(0, 1, X, 1), torchrun(0, 1, Y, 1)], 'AB', 'config'],
   ['an init() that raised', [{ after: 'raises' }, Y], 'AA', 'first'],
   ['a drop-in', [{}, { kind: 'drop-in' }], 'AB', 'drop-in'],
-  ['… that is retried', [FAILS, { kind: 'drop-in' }], 'AA', 'restart'],
+  ['… that is retried', [FAILS, { kind: 'drop-in' }], 'AA', 'retry'],
+  [
+    'a drop-in with an ID',
+    [FAILS, { kind: 'id', ...X }, { kind: 'id', ...X, args: ['b'] }],
+    'AAA',
+    'follows',
+  ],
   ['multiprocessing trials', [{ ...FAILS, spawner: 1 }, { spawner: 1 }], 'AB', 'trial'],
   ['… of two ranks', [...pair({ spawner: 1 }), ...pair({ spawner: 1 })], 'AABB', 'trial'],
-  [
-    'spawned ranks of a retry',
-    [...pair({ ...FAILS, spawner: 1 }), rank(0, { spawner: 2 })],
-    'AAA',
-    'restart',
-  ],
+  ['spawned ranks of a retry', [...pair({ ...FAILS, spawner: 1 }), rank(0, { spawner: 2 })], 'AAA', 'retry'],
   [
     'spawned ranks of a test',
     [rank(0, { spawner: 1 }), rank(0, { spawner: 1, kind: 'evaluation' })],
@@ -90,6 +139,15 @@ const CASES: [what: string, Step[], runs: string, verdict: string][] = [
     'follows',
   ],
   ['a training after a preparation', [{}, { kind: 'training' }], 'AA', 'follows'],
+  ['… after a failure', [FAILS, { kind: 'training', args: ['b'] }], 'AB', 'arguments'],
+  ['… after another that has not said so', [{ kind: 'training' }, { kind: 'training' }], 'AB', 'repeat'],
+  [
+    "an integration's variant after a failure",
+    [FAILS, { kind: 'evaluation', args: ['b'] }],
+    'AB',
+    'arguments',
+  ],
+  ['… from a checkpoint', [FAILS, { kind: 'continuation', args: ['b'] }], 'AA', 'follows'],
   [
     'trainings and their tests',
     [{ after: 'trains' }, { kind: 'evaluation' }, { kind: 'training' }, { kind: 'evaluation' }],
@@ -115,6 +173,7 @@ const CASES: [what: string, Step[], runs: string, verdict: string][] = [
   ],
   ['an unwrapped pod', [rank(0, X), rank(0, { ...Y, pinned: true })], 'AA', 'follows'],
   ['stages on the same nodes', [onNodes(2, X), onNodes(2, Y)], 'AB', 'config'],
+  ['… whose command may have failed on another node', [onNodes(2, X), onNodes(2, X)], 'AA', 'follows'],
   ['… on more nodes', [onNodes(2, X), onNodes(3, Y)], 'AA', 'nodes'],
   ['… after a stage on one node', [X, onNodes(2, Y), onNodes(2)], 'AAB', 'config'],
   [
@@ -132,6 +191,7 @@ function play(steps: Step[]): JobLog {
     const placed = log.init(call, after !== 'raises')
     if (after === 'trains') log.events.push({ trained: placed.base })
     if (after === 'dies in its second run') log.exit({ ...placed, nth: 1 }, 1)
+    else if (after === 'fails after end()') log.exit(placed, 0, { failed: true })
     else if (after === 'is killed' || after === 'raises') log.exit(placed, null)
     else if (after !== 'lives') log.exit(placed, after === 'fails' ? 1 : 0)
   }
@@ -146,8 +206,21 @@ it.each(CASES)('%s', (_, steps, runs, verdict) => {
 })
 
 it('tells all ranks of a later program, and none of the first, that the run holds a training', () => {
-  const { events } = play([...pair({ after: 'trains' }), ...pair()])
+  const { events } = play([...pair({ after: 'trains' }), ...pair({ kind: 'evaluation' })])
   expect([...place(events).values()].map((one) => one.followsTraining)).toEqual([false, false, true, true])
+})
+
+it('names the run that an earlier launch has given the key, but not that of its own launch', () => {
+  const [, first, peer, next] = place(play([X, ...pair(BY_KEY), BY_KEY]).events).values()
+  expect([first, peer, next].map((one) => one?.earlier)).toEqual(['', '', first?.base])
+})
+
+it('keeps a run open for a retry that is still in init() when a newer run begins', () => {
+  const log = play([X, FAILS])
+  const [retry, newer] = [log.init({}, false), log.init(Y)]
+  expect(retriableBases(log.events)).toEqual(new Set([retry.base, newer.base]))
+  log.exit(retry, 1)
+  expect(retriableBases(log.events)).toEqual(new Set([newer.base]))
 })
 
 function envOf({ by, world, port }: Line, nodes: number, at: number, n: number, attempt: number): Env {
@@ -158,28 +231,34 @@ function envOf({ by, world, port }: Line, nodes: number, at: number, n: number, 
 }
 
 /** Ranks call `init()` in any order, and may exit before the next one calls it. */
-function simulate({ lines, nodes, parent }: Script, seed: number): { logs: JobLog[]; runs: string[][] } {
+function simulate(
+  { lines, nodes, parent, resumed }: Script,
+  seed: number,
+): { logs: JobLog[]; runs: Outcome[] } {
   const [next, logs] = [random(seed), [new JobLog('a'), new JobLog('b')]]
-  const runs = new Map([[HOME, new Set<string>()]])
+  const runs = new Map<string, Outcome>()
   let waiting: (() => void)[] = []
   if (parent) logs[0]!.init({})
   for (const [at, line] of lines.entries()) {
     for (const attempt of line.restarts ? [0, 1] : [0]) {
       const exits: (() => void)[] = []
-      const ranks = Array.from({ length: line.rankZeroOnly ? 1 : line.world }, (_, n) => n)
+      const ranks = Array.from({ length: ranksOf(line) }, (_, n) => n)
       for (const n of ranks.sort(() => next() - 0.5)) {
         const log = logs[nodes === 2 ? n : 0]!
-        const own = (text?: string) => (text !== undefined && line.perRank ? `${text} ${n}` : text)
+        const { name, config } = optionsOf(line, n)
         const placed = log.init({
           env: envOf(line, nodes, at, n, attempt),
           args: line.args,
-          code: { name: own(line.name), key: line.key },
-          config: own(line.config) ?? '',
+          script: line.script,
+          code: { name },
+          config,
+          resumes: resumed ? 'job' : '',
           role: line.role ?? '',
           kind: line.dropIn ? 'drop-in' : 'script',
           under: parent ? 'parent' : '',
         })
-        runs.set(placed.base, (runs.get(placed.base) ?? new Set<string>()).add(`${at}.${attempt}`))
+        const [run, id] = [runs.get(placed.base), `${at}.${attempt}`]
+        runs.set(placed.base, { ...run, [id]: (run?.[id] ?? 0) + 1 })
         const fails = line.fails || (line.restarts && attempt === 0)
         const exit = () => log.exit(placed, !fails ? 0 : next() < 0.5 ? 1 : null)
         if (!line.background && next() < 0.3) exit()
@@ -190,14 +269,14 @@ function simulate({ lines, nodes, parent }: Script, seed: number): { logs: JobLo
     }
     if (!line.background) for (const exit of waiting.splice(0)) exit()
   }
-  return { logs, runs: [...runs.values()].map((attempts) => [...attempts]) }
+  return { logs, runs: [...runs.values()] }
 }
 
-it('gives thousands of random launch scripts their runs', () => {
+it('keeps the trainings of random launch scripts whole and apart', () => {
   for (let seed = 1; seed <= sized({ quick: 2000, full: 50_000 }); seed++) {
     const script = generate(seed)
-    const [got, wanted] = [simulate(script, seed).runs, expectedRuns(script)].map((runs) => runs.join(' '))
-    if (got !== wanted) expect(got, `seed ${seed}: ${JSON.stringify(script)}`).toBe(wanted)
+    const faults = faultsOf(script, simulate(script, seed).runs)
+    expect(faults, `seed ${seed}: ${JSON.stringify(script)}`).toEqual([])
   }
 })
 

@@ -1,19 +1,20 @@
-/** Random launch scripts, and the runs that guarantee 8 promises for them. */
+/** Random launch scripts. They start from trainings, and know no rule for the run that a launch gets. */
 import { random } from '../scenario/harness.ts'
 
 /** One line of a launch script. */
 export interface Line {
+  /** Lines with the same number are one training, or its test. rankzero cannot see it. */
+  training: number
   by: 'python' | 'torchrun' | 'standalone' | 'mpirun' | 'hand'
   world: number
   port: number
+  script: 'train' | 'test'
   args: string[]
   name?: string | undefined
-  key?: string | undefined
-  config?: string | undefined
+  config?: Record<string, unknown> | undefined
   role?: string
-  /** Each rank adds its number to the name and the config. */
-  perRank?: boolean
-  rankZeroOnly?: boolean
+  /** Which ranks call `init()`, and which of them pass the name and the config. */
+  ranks: 'all' | 'each with its number' | 'only rank 0 describes' | 'only rank 0'
   dropIn?: boolean
   fails?: boolean
   /** Its first attempt fails, and torchrun starts a second. */
@@ -26,70 +27,114 @@ export interface Script {
   lines: Line[]
   nodes: 1 | 2
   /** A process with an open run starts the script. */
-  parent: boolean
+  parent?: boolean
+  /** It runs under `--key K --resume allow`. */
+  resumed?: boolean
 }
 
-export function generate(seed: number): Script {
+type Choose = <const T>(...list: T[]) => T
+type Style = Pick<Line, 'ranks' | 'dropIn'> & {
+  /** Where the seed of a training shows. Otherwise, it is only in the environment. */
+  seedIn: readonly ('args' | 'config' | 'name')[]
+  config: 'none' | 'fixed' | 'with options'
+}
+
+export function generate(seed: number, only?: Line['by']): Script {
   const next = random(seed)
-  const pick = <T>(...list: T[]): T => list[Math.floor(next() * list.length)]!
-  const nodes = pick<1 | 2>(1, 1, 1, 2)
-  const parent = nodes === 1 && next() < 0.15
-  const [count, rankZeroOnly] = [pick(2, 3, 4, 5), next() < 0.3]
+  const pick: Choose = (...list) => list[Math.floor(next() * list.length)]!
+  const nodes = only ? 1 : pick(1, 1, 1, 2)
+  const [parent, resumed] = [nodes === 1 && !only && next() < 0.15, next() < 0.3]
+  const seedIn = (['args', 'config', 'name'] as const).filter(() => next() < 0.5)
+  const ranks = pick(
+    'all',
+    'each with its number',
+    'only rank 0',
+    nodes === 1 ? 'only rank 0 describes' : 'all',
+  )
+  const config = pick(parent ? 'fixed' : 'none', 'fixed', 'with options')
+  // A training that looks like the previous one is its continuation, if that one may be incomplete.
+  if (seedIn.length === 0 && (resumed || nodes === 2)) seedIn.push(pick('args', 'config', 'name'))
+  const style: Style = { seedIn, config, ranks: parent ? 'all' : ranks, dropIn: !only && next() < 0.2 }
+  const launchers: Line['by'][] = ['torchrun', 'hand', 'standalone', 'mpirun', 'python']
   const lines: Line[] = []
-  for (let i = 0; i < count; i++) {
-    const before = lines.at(-1)
-    const launchers: Line['by'][] = ['torchrun', 'hand', 'standalone', 'mpirun', 'python']
-    const by = pick(...launchers.slice(0, nodes === 2 ? 2 : parent ? 4 : 5))
+  for (let training = 0, count = pick(2, 3); training < count; training++) {
+    const by = only ?? pick(...launchers.slice(0, nodes === 2 ? 2 : parent ? 4 : 5))
     const world = by === 'python' ? 1 : nodes === 2 ? 2 : parent ? pick(2, 3) : pick(1, 2, 3)
-    const isRetry = before?.fails === true && next() < 0.7
-    const perRank = next() < 0.15
-    const line: Line = {
-      by,
-      world,
-      port: 0,
-      args: isRetry ? [...before.args, ...pick([], ['--resume'])] : [pick('a', 'b', 'c')],
-      name: pick(undefined, undefined, 'a', 'b'),
-      key: before?.background ? undefined : pick(undefined, undefined, undefined, 'k', `k${i}`),
-      config: perRank ? `own${i}` : pick(undefined, 'x', 'x', 'y'),
-      perRank,
-      rankZeroOnly: nodes === 2 ? rankZeroOnly : next() < 0.3,
-      fails: next() < 0.25,
-      restarts: nodes === 1 && (by === 'torchrun' || by === 'standalone') && next() < 0.2,
-    }
-    line.dropIn = line.key === undefined && next() < 0.2
-    line.background = i < count - 1 && !before?.background && !line.restarts && next() < 0.2
-    // Without a launcher, only the port tells late ranks from those of the next launch.
-    const isAmbiguous = by === 'hand' || lines.some((one) => one.by === 'hand' && one.rankZeroOnly)
-    const needsPort = before?.background || (isAmbiguous && lines.some((one) => one.rankZeroOnly))
-    if (needsPort) line.port = i + 1
-    const isRole = i > 0 && !before?.background && next() < 0.1
-    lines.push(isRole ? { by, world, port: line.port, args: ['eval'], role: 'eval', config: `${i}` } : line)
+    const isBeside = lines.at(-1)?.background === true
+    const own = linesOf({ training, by, world, port: isBeside ? 100 : 0 }, style, pick)
+    const mayRestart = nodes === 1 && (by === 'torchrun' || by === 'standalone')
+    if (mayRestart && next() < 0.2) own[0]!.restarts = true
+    else own[0]!.background = own.length === 1 && training < count - 1 && !isBeside && next() < 0.4
+    lines.push(...own)
   }
-  return { lines, nodes, parent }
+  // Without a launcher, only the port tells late ranks from those of the next launch.
+  if (style.ranks === 'only rank 0') for (const [at, line] of lines.entries()) line.port = at + 1
+  return { lines, nodes, parent, resumed }
 }
 
-/** The attempts in each run, as `<line>.<attempt>`. The first run comes first. */
-export function expectedRuns({ lines, parent }: Script): string[][] {
-  const runs: string[][] = [[]]
-  let last: Line | undefined
-  for (const [i, line] of lines.entries()) {
-    const isBusy = last?.background === true && last === lines[i - 1]
-    const isFirst =
-      line.role !== undefined || last === undefined || (!isBusy && continues(last, line, parent))
-    if (isFirst && line.role === undefined) last = line
-    for (const attempt of line.restarts ? [`${i}.0`, `${i}.1`] : [`${i}.0`]) {
-      if (isFirst) runs[0]!.push(attempt)
-      else runs.push([attempt])
+/** A training with its crashes and retries. It may be given up, or be followed by a test. */
+function linesOf(
+  start: Pick<Line, 'training' | 'by' | 'world' | 'port'>,
+  style: Style,
+  pick: Choose,
+): Line[] {
+  const { seedIn, ranks, dropIn } = style
+  const [seed, retries] = [start.training, pick(0, 0, 1, 2)]
+  const option = pick(null, '--resume', '--ckpt_path', 'trainer.resume_from_checkpoint=')
+  const line = (attempt: number, more: Partial<Line>): Line => {
+    const checkpoint = option !== null && attempt > 0 ? `step-${attempt}.pt` : null
+    const resume = checkpoint === null ? [] : `${option} ${checkpoint}`.replace('= ', '=').split(' ')
+    const config = {
+      ...(style.config !== 'none' && { layers: 2 }),
+      ...(style.config === 'with options' && { resume: checkpoint }),
+      ...(seedIn.includes('config') && { seed }),
     }
+    const args = [...(seedIn.includes('args') && seed > 0 ? ['--seed', `${seed}`] : []), ...resume]
+    const name = seedIn.includes('name') ? `seed-${seed}` : undefined
+    return { ...start, script: 'train', args, name, config, ranks, dropIn, ...more }
   }
-  return runs
+  const lines = Array.from({ length: retries }, (_, attempt) => line(attempt, { fails: true }))
+  const end = pick('success', 'success', 'test', 'role', seedIn.length > 0 ? 'given up' : 'success')
+  lines.push(line(retries, { fails: end === 'given up' }))
+  if (end === 'test') {
+    // It may find the newest checkpoint by itself.
+    lines.push(line(0, { script: 'test', ...pick({}, { args: [] as string[] }) }))
+  }
+  if (end === 'role') lines.push(line(0, { script: 'test', role: 'eval', name: undefined, dropIn: false }))
+  return lines
 }
 
-function continues(last: Line, line: Line, parent: boolean): boolean {
-  const isOther = (mine?: string, theirs?: string) => mine !== undefined && mine !== theirs
-  const isRepeat = last.args.every((word, at) => line.args[at] === word)
-  if (last.fails && isRepeat && !(last.key !== undefined && isOther(line.key, last.key))) return true
-  const isEqual = line.config === last.config || (parent && line.config === undefined)
-  const name = last.perRank ? undefined : last.name
-  return isEqual && !line.dropIn && !isOther(line.name, name) && !isOther(line.key, last.key)
+export const ranksOf = ({ ranks, world }: Line): number => (ranks === 'only rank 0' ? 1 : world)
+
+/** What a rank passes to `init()`. */
+export function optionsOf({ ranks, name, config }: Line, rank: number): Pick<Line, 'name' | 'config'> {
+  if (ranks === 'each with its number')
+    return { name: name && `${name} ${rank}`, config: { ...config, rank } }
+  return ranks === 'only rank 0 describes' && rank > 0 ? {} : { name, config }
+}
+
+/** How many ranks of each attempt, named `<line>.<attempt>`, have logged to a run. */
+export type Outcome = Record<string, number>
+
+export function faultsOf({ lines, nodes }: Script, runs: readonly Outcome[]): string[] {
+  const faults: string[] = []
+  const linesIn = (run: Outcome): Line[] => Object.keys(run).map((attempt) => lines[parseInt(attempt)]!)
+  for (const [at, line] of lines.entries()) {
+    for (const attempt of line.restarts ? [`${at}.0`, `${at}.1`] : [`${at}.0`]) {
+      const counts = runs.flatMap((run) => run[attempt] ?? [])
+      if (counts.length > 1) faults.push(`launch ${attempt} is torn apart`)
+      else if (counts[0] !== ranksOf(line)) faults.push(`values of launch ${attempt} are in no run`)
+    }
+    const isTraining = (one: Line): boolean => one.training === line.training && one.script === 'train'
+    // A rank without the config cannot recognize its retry, and a node does not see failures on the others.
+    const maySplit = line.ranks === 'only rank 0 describes' || (nodes === 2 && line.training > 0)
+    if (!maySplit && runs.filter((run) => linesIn(run).some(isTraining)).length > 1) {
+      faults.push(`training ${line.training} is split`)
+    }
+  }
+  for (const run of runs) {
+    const trainings = new Set(linesIn(run).flatMap(({ training, role }) => (role ? [] : training)))
+    if (trainings.size > 1) faults.push(`trainings ${[...trainings].join()} hide each other`)
+  }
+  return [...new Set(faults)]
 }

@@ -15,6 +15,7 @@ const VARIABLES: readonly (readonly [string, string])[] = [
   ['RANKZERO_RANK', 'Global rank. Set together with `RANKZERO_WORLD_SIZE`, '
     + '`RANKZERO_LOCAL_RANK` and `RANKZERO_LOCAL_WORLD_SIZE`'],
   ['RANKZERO_PARENT_PID', 'Process that set the rank variables. They apply only to its descendants'],
+  ['RANKZERO_RESUMES', 'Set by `rankzero run --resume`, to the rendezvous ID of its job'],
   ['RANKZERO_STARTUP', 'Set by `rankzero run`. Starts its hooks in Python if a script replaces `PYTHONPATH`'],
   ['RANKZERO_OWNER', 'Set by `init()` to the process that owns this rank. Its children log to its run'],
   ['RANKZERO_PROBE', 'Set by diagnosis in each rank, so that its children are not taken for ranks'],

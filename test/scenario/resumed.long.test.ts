@@ -26,7 +26,8 @@ it('rankzero run --resume returns when what it logged is there, also when the ag
     expect(code, stderr).toBe(0)
     expect(place.points()).toHaveLength(100 * (nth + 1))
     expect(place.picture()).toMatchObject({ state: 'ended', status: 'finished' })
-    expect(stderr.trim().split('\n'), stderr).toHaveLength(1)
+    const warnings = nth === 0 ? [] : [expect.stringContaining(`launch ${nth + 1} replaced the values`)]
+    expect(stderr.trim().split('\n').slice(1)).toEqual(warnings)
   }
   expect(place.runs()).toHaveLength(1)
 })

@@ -121,14 +121,14 @@ it('scripts in sequence are trials if their configs differ, but a restart is not
     place,
     `
 import os, sys, rankzero
-lr, step = map(int, sys.argv[1:])
+lr, step = int(sys.argv[1]), int("--resume" in sys.argv)
 rankzero.init(config={"lr": lr}).log({"loss": lr}, step=step)
 if (lr, step) == (1, 0): os._exit(1)`,
   )
   await train(true, [
     'sh',
     '-c',
-    ['1 0', '1 1', '2 0'].map((words) => `${PYTHON} ${path} ${words}`).join('; '),
+    ['1', '1 --resume', '2'].map((words) => `${PYTHON} ${path} ${words}`).join('; '),
   ])
   await expectRuns(['finished 1,1', 'finished 2'])
 })

@@ -94,9 +94,11 @@ it('stages resume their own runs without rankzero run', async () => {
 })
 
 it('keeps a name that the script sets for a later launch, and reports what it cannot keep', async () => {
-  const code = 'rankzero.init(name=os.getenv("N"), config={"n": os.getenv("N")}).log({"x": 1}, step=0)'
+  const code = 'rankzero.init(name=os.getenv("N")).log({"x": 1}, step=0)'
   const train = `${PYTHON} ${script(place, `import os, rankzero; ${code}; assert os.getenv("N") != "a"`)}`
-  const { stderr } = await wrap(`N=a ${train} || N=b ${train}\nRANKZERO_NAME=c RANKZERO_DIR=other ${train}`)
+  const { stderr } = await wrap(
+    `N=a ${train} || N=b ${train} --resume\nRANKZERO_NAME=c RANKZERO_DIR=other ${train}`,
+  )
   expect(await summaries()).toEqual(['a finished 1', 'c finished 1'])
   expect(stderr).toContain("the run keeps its name 'a', so 'b' from init() is ignored")
   expect(stderr).toContain("launch 2 replaced the values of 'x'")

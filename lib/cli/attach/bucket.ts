@@ -19,6 +19,7 @@ import { collision } from '../../lock/index.ts'
 import { LedgerStatus } from '../../query/status/status-of-ledger.ts'
 import type { FoundRun } from '../../reader/find-run.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
+import { isRunId } from '../../record/run-id.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { ATTACH_BUCKET_MS } from '../limits.ts'
 import { findByKey, projectOf } from './find.ts'
@@ -58,6 +59,7 @@ export class InBucket {
   /** Updates the local views of the runs that the key may mean. */
   async fetchByKey(key: string, except: string | null): Promise<void> {
     await this.#store.checkServer()
+    if (isRunId(key)) await fetchHeads(this.#store, key, say)
     const heads = await headsByKey(this.#store, key, except)
     if (heads === null) await this.fetchAll()
     for (const [run, stored] of heads ?? []) showRun(this.#store, run, stored, say)

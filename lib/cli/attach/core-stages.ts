@@ -12,6 +12,10 @@ export interface EarlierStage {
   labels: readonly string[]
   /** Each of its ranks has ended it without an error. */
   isFinished: boolean
+  /** Its job was interrupted after it had finished, so that another stage may be due. */
+  isOutlived: boolean
+  /** What its script has logged; null if that is not known. */
+  metrics: readonly string[] | null
   /** The caller has loaded a checkpoint that this run saved. */
   hasSaved: boolean
 }
@@ -28,6 +32,12 @@ const FIELDS = ['named', 'config', 'command', 'script'] as const
 type Field = (typeof FIELDS)[number]
 
 const fieldOf = (label: string, field: Field): string => label.split(':')[FIELDS.indexOf(field)] ?? ''
+
+/** A job of one training and its evaluations resumes like a job of one run. */
+function isEvaluation({ isFinished, metrics }: EarlierStage, first: EarlierStage | undefined): boolean {
+  const trained = first?.metrics ?? []
+  return isFinished && trained.length > 0 && metrics?.every((one) => !trained.includes(one)) === true
+}
 
 /** @param stages The job's first run, then the others. @returns Null for a new run. */
 export function chooseStage(stages: readonly EarlierStage[], request: StageRequest): string | null {
@@ -48,10 +58,14 @@ export function chooseStage(stages: readonly EarlierStage[], request: StageReque
     only(equalIn('named', 'config', 'command')) ??
     (hasConfig ? only(equalIn('named', 'config')) : undefined) ??
     (isFirst && isRenamed ? only([...stages]) : undefined)
+  const onlyTraining = (found: readonly EarlierStage[]): EarlierStage | undefined =>
+    only(found.filter((one) => !isEvaluation(one, first)))
   // A config may gain a checkpoint path or more steps, but it may also be that of the next seed.
-  const similar = only(hasName ? sameName : equalIn('script'))
+  const similar = onlyTraining(hasName ? sameName : equalIn('script'))
   const isExtended = isFirst && similar === first && stages.every(({ isFinished }) => isFinished)
   const likely = similar && sameName.includes(similar) && (!similar.isFinished || isExtended)
-  const chosen = exact ?? (likely ? similar : isFirst && first?.isFinished === false ? first : undefined)
+  const isLikeAnother = [sameName, equalIn('script')].some((alike) => alike.length > 0 && alike[0] !== first)
+  const isSole = isFirst && !isLikeAnother && onlyTraining(stages)?.isOutlived === false
+  const chosen = exact ?? (likely ? similar : isSole ? first : undefined)
   return chosen === undefined || taken.includes(chosen.run) ? null : chosen.run
 }

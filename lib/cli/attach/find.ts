@@ -39,10 +39,15 @@ function reserved(caller: Caller): FoundRun | null {
   return existsSync(dir) && !existsSync(unusedPath(dir)) && !isMoved ? { run, dir } : null
 }
 
+/** A script may know a run by its ID, or by that of one rank's drop-in. `--key` means only its key. */
+export const findsAliases = ({ isSupervisor, resume }: Caller): boolean => !isSupervisor && resume !== 'never'
+
 /** By project, the newest run with the caller's key, other than `except`. */
 export function findByKey(caller: Caller, except: string | null): Map<string, FoundRun> {
   const runs = listLocalRuns(caller.place.dir).filter(({ run }) => run !== except)
-  const keyed = newestByKey(caller.key!, runs, caller.place.dir)
+  const byId = runs.find(({ run }) => run === caller.key)
+  if (byId !== undefined && findsAliases(caller)) return new Map([[projectOf(caller), byId]])
+  const keyed = newestByKey(caller.key!, runs, caller.place.dir, findsAliases(caller))
   const [known, project] = [reserved(caller), projectOf(caller)]
   if (known !== null && known.run >= (keyed.get(project)?.run ?? '')) keyed.set(project, known)
   return keyed

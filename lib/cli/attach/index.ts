@@ -19,9 +19,9 @@ import { findRun, type FoundRun } from '../../reader/find-run.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import { closedPath, mustHaveAccess } from './access.ts'
 import type { InBucket } from './bucket.ts'
-import { findByKey, findRequeued, projectOf, reserve } from './find.ts'
+import { findByKey, findRequeued, findsAliases, projectOf, reserve } from './find.ts'
 import { admit, isOfOwnLaunch, isTakenByOther } from './launch.ts'
-import { hasData, look } from './look.ts'
+import { awaitStored, hasData, look } from './look.ts'
 import { findStage, isFinished, laterStages } from './stages.ts'
 import type { Caller, StageCall } from './types.ts'
 
@@ -42,6 +42,7 @@ async function attachTo(caller: Caller, opened: Opened | null, bucket: InBucket 
   const { meeting, key, resume } = caller
   const none = { run: null, dir: null, meeting, resumed: false, lastStep: null, key, served: false }
   if (caller.stage !== undefined) return { ...none, ...(await attachStage(caller, caller.stage, bucket)) }
+  if (caller.earlier) await awaitStored(caller.place, caller.earlier)
   const { found, provisional } = await choose(caller, opened, bucket)
   if (found === null) {
     if (resume === null) await bucket?.verify()
@@ -135,7 +136,7 @@ interface Choice {
 
 async function choose(caller: Caller, opened: Opened | null, bucket: InBucket | null): Promise<Choice> {
   const { resume, key, place } = caller
-  if (opened !== null && isConfirmed(opened, caller)) return { found: opened }
+  if (opened !== null && (isConfirmed(opened, caller) || isKnownAs(opened, caller))) return { found: opened }
   if (resume === null) return { found: opened ?? (restartCount(place.env) > 0 ? findRequeued(caller) : null) }
   if (!RESUME_MODES.includes(resume)) return { found: named(caller, resume) }
   if (key === null && resume === 'never') return { found: opened }
@@ -162,6 +163,14 @@ function isConfirmed({ attached }: Opened, caller: Caller): boolean {
   if (caller.key !== null && caller.key !== attached.key && caller.resume !== null) return false
   const { provisional } = attached
   return provisional === undefined || (provisional.project ?? caller.defaultProject) === projectOf(caller)
+}
+
+/** Whether the script asks for it by a key that an earlier launch has passed, or by its ID. */
+function isKnownAs(opened: Opened, caller: Caller): boolean {
+  if (caller.key === null || !findsAliases(caller)) return false
+  if (caller.earlier === caller.meeting || caller.key === opened.run) return true
+  const status = opened.attached === null ? null : look(opened).status
+  return status?.project === projectOf(caller) && status.aliases?.includes(caller.key) === true
 }
 
 /**

@@ -117,7 +117,8 @@ export function admit(
   }
   return exclusively(join(dir, 'lock'), current, async () => {
     const before = readJson<Launch>(path)
-    const isRestart = Number(caller.place.env['TORCHELASTIC_RESTART_COUNT']) > 0
+    const isRestart =
+      Number(caller.place.env['TORCHELASTIC_RESTART_COUNT']) > 0 || caller.earlier === caller.meeting
     const exists = (): boolean => (isOwn ? isRestart : hasData(found, caller.place))
     if (!isOwn && before !== null) await awaitListed(found, caller, before)
     check(exists())

@@ -4,16 +4,16 @@ import { monotonicMs, sleep, wallMs } from '../../base/clock.ts'
 import { BUCKET_SILENT_MS } from '../../base/limits.ts'
 import { processAlive } from '../../base/platform.ts'
 import { say } from '../../base/terminal.ts'
-import { readBacklog } from '../../launch/backlog.ts'
+import { hasClosedJournal, readBacklog } from '../../launch/backlog.ts'
 import { startAgent, type DaemonPlace } from '../../launch/daemons.ts'
 import { hasLedger } from '../../ledger/bucket-head.ts'
 import { readStatus } from '../../ledger/run-directory.ts'
 import { unlessDamaged } from '../../ledger/source.ts'
 import { isHeld } from '../../ledger/lockdb.ts'
-import { fencePath } from '../../lock/meeting.ts'
+import { fencePath, findMeeting } from '../../lock/meeting.ts'
 import type { FoundRun } from '../../reader/find-run.ts'
 import { SILENT_AFTER_MS } from '../../reader/limits.ts'
-import { DEFAULT_ROLE } from '../../record/index.ts'
+import { DEFAULT_ROLE, type Origin } from '../../record/index.ts'
 import type { MemberStatus, RunStatus } from '../../record/run-status.ts'
 import { ATTACH_DELIVERY_MS, ATTACH_POLL_MS, ATTACH_REMOTE_MS } from '../limits.ts'
 
@@ -54,6 +54,14 @@ async function awaitNextStatus(found: FoundRun): Promise<void> {
   while (isOld(look(found)) && monotonicMs() < until) await sleep(ATTACH_POLL_MS)
 }
 
+/** Under a supervisor, a program exits before its records are stored, and before its run shows its key. */
+export async function awaitStored({ lockDirs }: DaemonPlace, meeting: string): Promise<void> {
+  const until = monotonicMs() + ATTACH_REMOTE_MS
+  while (hasClosedJournal(meeting) && monotonicMs() < until) await sleep(ATTACH_POLL_MS)
+  const served = findMeeting(lockDirs, meeting)
+  if (served !== null) await awaitNextStatus(served)
+}
+
 /** After a crash, status.json may be behind the ledger. */
 export async function currentStatus(found: FoundRun): Promise<RunStatus | null> {
   await awaitNextStatus(found)
@@ -67,11 +75,11 @@ export async function currentStatus(found: FoundRun): Promise<RunStatus | null> 
   )
 }
 
-/** The rendezvous ID of each dead process that has undelivered records on this node or in a shared spool. */
-const leftovers = (found: FoundRun, place: DaemonPlace, own: string | null): string[] =>
+/** Each dead process that has undelivered records on this node or in a shared spool. */
+const leftovers = (found: FoundRun, place: DaemonPlace, own: string | null): Origin[] =>
   readBacklog({ ...found, meeting: own, parents: [place.dir] })
     .filter(({ isAlive }) => !isAlive)
-    .map(({ origin }) => origin.meeting)
+    .map(({ origin }) => origin)
 
 /** A job that was killed in its first second has left journals, but no ledger. A ledger may also be lost. */
 export const hasData = (found: FoundRun, place: DaemonPlace): boolean =>
@@ -88,10 +96,13 @@ export async function deliverLeftovers(
   place: DaemonPlace,
   own: string | null,
 ): Promise<void> {
-  const left = (): string[] => leftovers(found, place, own)
-  const meetings = new Set(left())
+  const left = (): Origin[] => leftovers(found, place, own)
+  const origins = left()
+  const meetings = new Set(origins.map(({ meeting }) => meeting))
   if (meetings.size === 0) return
-  if (look(found).isServed) {
+  // The aggregator of this job's previous program may be starting, and `sync` would leave the run to it.
+  const isOfJob = origins.some(({ launch }) => launch === (place.env['RANKZERO_SUPERVISOR'] ?? null))
+  if (isOfJob || look(found).isServed) {
     for (const meeting of meetings) startAgent(place, meeting, found.run)
     const until = monotonicMs() + ATTACH_DELIVERY_MS
     while (left().length > 0 && monotonicMs() < until) await sleep(ATTACH_POLL_MS)

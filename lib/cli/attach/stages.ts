@@ -6,9 +6,11 @@ import { say } from '../../base/terminal.ts'
 import { readJson, writeJson } from '../../ledger/json-file.ts'
 import { readStatus } from '../../ledger/run-directory.ts'
 import { listLocalRuns, type FoundRun } from '../../reader/find-run.ts'
+import { isCut } from '../../reader/status-watcher.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import { parseState } from '../../record/run-state.ts'
 import type { RunStatus } from '../../record/run-status.ts'
+import { AUTOMATIC_PREFIX } from '../../state/membership/runners.ts'
 import { chooseStage, type EarlierStage } from './core-stages.ts'
 import { exclusively } from './exclusive.ts'
 import { ofRole } from './look.ts'
@@ -44,6 +46,10 @@ function describe(status: RunStatus, call: StageCall): EarlierStage {
     run: status.run,
     labels: status.stage?.labels ?? [],
     isFinished: isFinished(status),
+    isOutlived: status.stage?.outlived === true,
+    metrics: isCut(status)
+      ? null
+      : status.metrics.map(({ metric }) => metric).filter((one) => !one.startsWith(AUTOMATIC_PREFIX)),
     hasSaved: state !== null && (state.run === null ? state.job in jobs : state.run === status.run),
   }
 }
@@ -69,8 +75,8 @@ export async function findStage({ place, meeting }: Caller, call: StageCall): Pr
     const run = chooseStage(stages, { ...call, taken: Object.values(read()) })
     if (run === null && call.isFirst) {
       say(
-        `run ${first.run} is a finished stage of this job, and no single run fits this stage, so it starts ` +
-          'a new run. To resume a stage, give it a name of its own in init()',
+        `run ${first.run} is one of the stages of this job, and no single run fits this stage, so it ` +
+          'starts a new run. To resume a stage, pass a key of its own with resume="allow" to init()',
       )
     }
     const choices: Choices = { since: call.since, runs: { ...read(), [meeting]: run } }

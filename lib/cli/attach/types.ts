@@ -27,6 +27,8 @@ export interface Caller {
   pid: number
   /** See lock/core-requeue.ts. */
   signature: string[]
+  /** See `Placement.earlier`. */
+  earlier?: string | null
   /** It asks for the run of one stage, in a job that has found its first run. */
   stage?: StageCall | undefined
 }

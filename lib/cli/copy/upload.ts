@@ -74,7 +74,9 @@ async function uploadTo(
   for (const name of [...patchesIn(dir), ...files]) await uploadFile(store, `${run}/${name}`, join(dir, name))
   await uploadContents(store, run, ledger)
   await new Publisher(writer, commit).publish(head, true)
-  if (status.key !== run) await claimKey(store, { project: status.project, key: status.key, run }, 'list')
+  for (const key of [status.key, ...(status.aliases ?? [])]) {
+    if (key !== run) await claimKey(store, { project: status.project, key, run }, 'list')
+  }
   await writer.commit(() => final)
   bar.finish(pos)
 }

@@ -54,6 +54,7 @@ function callerOf(flags: Flags): Caller {
     isRemote: isGuest && (setting(flags, 'secretFile') !== null || (isSupervisor && isBucketDir(dir))),
     pid,
     signature: text(flags, 'signature')?.split(',') ?? signatureOfProcess(pid),
+    earlier: text(flags, 'earlier'),
     stage: stageOf(flags),
   }
 }
@@ -95,6 +96,7 @@ async function answer(argv: readonly string[]): Promise<Attached | { kept: strin
     'of',
     'since',
     'state',
+    'earlier',
   ]
   const flags = read(argv, texts, ['pool', 'later', 'guest'])
   const unused = text(flags, 'discard')

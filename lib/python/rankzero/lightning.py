@@ -101,7 +101,9 @@ class RankzeroLogger(Logger):  # type: ignore[misc]
         """The run of this rank."""
         if not self._is_fitting:
             call, trainer, model, checkpoint = _running_call()
-            if call == "fit" and (checkpoint is None or not trainings.is_held(trainings.join(self._init))):
+            if call == "fit" and (
+                checkpoint is None or not trainings.is_held(trainings.join(self._init, "continuation"))
+            ):
                 self._choose_run(trainer.global_step > 0, None, model)
             elif self._may_precede_fit(call, model):
                 return self._early_run(model)

@@ -202,7 +202,7 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
             return record
         # Another rank may have sent the ID of a run that has just begun, before this node's directory has it.
         if RUN_ID.fullmatch(host_of(run_id)):
-            with lock():
+            with lock(), opening_for("id"):
                 if (self._open_host() or self._start("0", "")).id == host_of(run_id):
                     return record
         raise not_found("Run '%s'" % run_id)
@@ -244,7 +244,8 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
         host, prefix = self._open_host(), ""
         if host is None:
             is_unused = start.current() is None
-            host = self._start(info["experiment_id"], info["run_name"])
+            with opening_for("id"):
+                host = self._start(info["experiment_id"], info["run_name"])
             if is_unused and not host.is_parents and host.id != host_of(run_id):
                 record.write("continued", run=host.id)
         is_shared = host.is_parents or any(each.host is host for each in self._writers.values())

@@ -82,7 +82,7 @@ export interface StatusContext {
   term: number
   startedAt: number
   endedAt: number | null
-  session: Readonly<SessionNote & Pick<RunStatus, 'aliases'>>
+  session: Readonly<SessionNote>
   agents: readonly Agent[]
   health: HealthStatus
   outboxes: readonly OutboxView[]

@@ -10,7 +10,7 @@ import type { Member, Role } from '../model.ts'
 import type { Pace } from './pace.ts'
 
 /** Metrics that the PyTorch hooks log by themselves. */
-const AUTOMATIC_PREFIX = 'torch/'
+export const AUTOMATIC_PREFIX = 'torch/'
 
 export const offsetOf = ({ started, startedAt }: Member): number => started - startedAt
 

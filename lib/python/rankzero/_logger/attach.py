@@ -91,15 +91,23 @@ def _was_restarted(env: Mapping[str, str], counter: str) -> bool:
     return env.get(counter, "0") not in ("", "0")
 
 
+def _has_restart_count(env: Mapping[str, str]) -> bool:
+    return _was_restarted(env, "SLURM_RESTART_COUNT") or _was_restarted(env, "TORCHELASTIC_RESTART_COUNT")
+
+
+def is_restarted(request: Request) -> bool:
+    """By a launcher or a requeue."""
+    return request.place.is_restart or _has_restart_count(request.env)
+
+
 def _may_continue(env: Mapping[str, str]) -> bool:
-    is_named = bool(env.get("RANKZERO_RESUME") or env.get("RANKZERO_ATTACHED"))
-    counters = ("SLURM_RESTART_COUNT", "TORCHELASTIC_RESTART_COUNT")
-    return is_named or any(_was_restarted(env, counter) for counter in counters)
+    return bool(env.get("RANKZERO_RESUME") or env.get("RANKZERO_ATTACHED")) or _has_restart_count(env)
 
 
 def _from_supervisor(request: Request) -> Optional[Dict[str, Any]]:
     """What `rankzero run` found when it started, if that still holds for this process."""
-    if not request.place.is_first or _was_restarted(request.env, "TORCHELASTIC_RESTART_COUNT"):
+    place = request.place
+    if not place.is_first or place.earlier or _was_restarted(request.env, "TORCHELASTIC_RESTART_COUNT"):
         return None
     told = _object_of(request.env.get("RANKZERO_ATTACHED", ""))
     if told is None or (told.get("role") or DEFAULT_ROLE) != request.identity.role:
@@ -125,6 +133,7 @@ def _arguments(request: Request, flags: Mapping[str, Any]) -> List[str]:
         "project": settings.project,
         "role": None if identity.role == DEFAULT_ROLE else identity.role,
         "resume": mode or env.get("RANKZERO_RESUME") or None,
+        "earlier": place.earlier or None,
         **flags,
     }
     given = [

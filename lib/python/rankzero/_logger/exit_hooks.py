@@ -19,6 +19,7 @@ from typing import Any, Callable, List, Optional
 
 from .._base.patches import replace
 from .._journal import forks
+from .._rank.select_run import tell_failed
 from ..types import Run
 from . import diagnosis, ended_runs, flush, sigterm
 from .lifecycle import exit_of
@@ -138,6 +139,7 @@ def _chain_excepthook() -> None:
 
     def excepthook(kind: Any, error: Any, traceback: Any) -> None:
         if isinstance(error, BaseException):
+            tell_failed()
             for run in list(_runs):
                 run._lifecycle.note(exit_of(error), error)
         before(kind, error, traceback)
@@ -180,9 +182,11 @@ def _chain_exits() -> None:
 
 def _note_exit(status: Any) -> None:
     """In other threads sys.exit ends the thread alone."""
-    if not _runs or threading.current_thread() is not threading.main_thread():
+    if threading.current_thread() is not threading.main_thread():
         return
     code = exit_of(SystemExit(status))
+    if code != 0:
+        tell_failed()
     error = sys.exc_info()[1] if code != 0 else None
     for run in list(_runs):
         run._lifecycle.note(code, None if error is run._lifecycle.handled_before else error)

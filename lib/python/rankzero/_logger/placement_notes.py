@@ -9,9 +9,15 @@ NEW_RUN_REASONS = {
     "running": "another launch of this job is still running",
     "name": "it has another project, name or key than the job's first run",
     "config": "its config is not known to equal that of the job's first run",
+    "script": "it runs another script, and no config ties it to the job's first run alone",
+    "arguments": "it has other arguments than the job's first run",
+    "repeat": "it repeats a command that has succeeded",
     "training": "the job's first run holds another training",
     "drop-in": "it passes no ID of a run to continue",
 }
+SHARING = 'To share a run, pass the same key with resume="allow" to rankzero.init() in each program.'
+SHARING_BY_ID = "To share a run, resume it by its ID."
+SHARING_BY_FLAGS = "To share a run, pass --key KEY --resume allow to rankzero run."
 WARNINGS = {
     "follows": "another process with this rank already logged to this run, so values at the same step "
     "overwrite each other. For separate runs, give each process a name: init(name=…).",
@@ -20,12 +26,14 @@ WARNINGS = {
 }
 
 
-def placement_note(verdict: str, role: str) -> Optional[str]:
+def placement_note(verdict: str, role: str, kind: str) -> Optional[str]:
     if verdict == "running" and role != DEFAULT_ROLE:
         return (
             "another live process is rank 0 of role '%s', so this one logs to a separate run. To merge "
             'them, pass rank="auto", or a rank and world_size.' % role
         )
     if verdict in NEW_RUN_REASONS:
-        return "this launch starts a new run, because %s." % NEW_RUN_REASONS[verdict]
+        sharing = SHARING_BY_ID if kind in ("drop-in", "id") else SHARING
+        sharing = SHARING_BY_FLAGS if verdict == "repeat" else sharing
+        return "this launch starts a new run, because %s. %s" % (NEW_RUN_REASONS[verdict], sharing)
     return WARNINGS.get(verdict)

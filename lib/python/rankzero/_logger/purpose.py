@@ -4,6 +4,8 @@ import threading
 from contextlib import contextmanager
 from typing import Any, Iterator, NamedTuple, Optional
 
+from .._rank.continuing import INTEGRATIONS
+
 
 class Purpose(NamedTuple):
     kind: str = "script"
@@ -12,10 +14,12 @@ class Purpose(NamedTuple):
     """The state in the checkpoint that the caller has loaded."""
     config: Any = None
     """Tells runs apart in place of a config, and is not logged."""
+    alias: Optional[str] = None
+    """The ID by which the script knows the run."""
 
     @property
     def is_integration(self) -> bool:
-        return self.kind in ("training", "evaluation")
+        return self.kind in INTEGRATIONS
 
 
 class _Thread(threading.local):
@@ -30,8 +34,10 @@ def current() -> Purpose:
 
 
 @contextmanager
-def opening_for(kind: str, state: Optional[str] = None, config: Any = None) -> Iterator[None]:
-    before, _thread.purpose = _thread.purpose, Purpose(kind, state, config)
+def opening_for(
+    kind: str, state: Optional[str] = None, config: Any = None, alias: Optional[str] = None
+) -> Iterator[None]:
+    before, _thread.purpose = _thread.purpose, Purpose(kind, state, config, alias)
     try:
         yield
     finally:

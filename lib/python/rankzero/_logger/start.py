@@ -36,11 +36,12 @@ from ..types import Run, SilentRun
 from . import exit_hooks, purpose, trials
 from .agent import NATIVE_VARIABLES
 from ..errors import RankzeroError
-from .attach import Request, attach
+from .attach import Request, is_restarted
 from .forking import find_parent, fork_request
 from .child import ChildRun
 from .config import Config
 from .disabled_run import DisabledRun
+from .launch_key import attach_with_launch
 from .opening import Say, Who, open_child, open_worker
 from .placement_notes import placement_note
 from .resuming import resume_request
@@ -290,8 +291,10 @@ def _start(options: Dict[str, Any], config: str) -> Run:
 
 def _caller(who: Who, options: Mapping[str, Any], config: str) -> select_run.Caller:
     why = options["purpose"]
-    config = config or trials.config_digest(why.config)
-    return select_run.Caller(who.env, who.facts, who.identity, who.named, config, why.kind)
+    described = trials.plain_config(options["config"] if config else why.config)
+    given = {"config": described, "key": options["key"], "resume": options["resume"]}
+    config = config or trials.config_digest(described)
+    return select_run.Caller(who.env, who.facts, who.identity, who.named, config, why.kind, given)
 
 
 def _disabled(who: Who, options: Mapping[str, Any]) -> Run:
@@ -391,6 +394,9 @@ def _child_of(who: Who, owner: Owner, options: Mapping[str, Any], config: str) -
 def _begin(who: Who, place: select_run.Where, options: Mapping[str, Any]) -> Run:
     say, identity = who.say, who.identity
     env = select_run.environment_of(place, who.env, identity)
+    if place.is_first and not place.earlier and options["key"] == env.get("RANKZERO_RUN", ""):
+        # Another rank has sent it the ID of the run that both are beginning.
+        options = {**options, "key": None, "resume": None}
     settings = read_settings({name: options[name] for name in NAMED}, env, say)
     if settings.overruled and env.get("RANKZERO_RANK", "0") == "0":
         say("%s from init(): under rankzero run, flags and environment variables take precedence."
@@ -408,12 +414,12 @@ def _begin(who: Who, place: select_run.Where, options: Mapping[str, Any]) -> Run
     # Before `attach`, which may create the run.
     parent = find_parent(fork, env, settings.dir, "resume" in request)
     asked = Request(env, who.facts.pid, identity, place, settings, request.get("resume"))
-    found = attach(asked, say)
+    found = attach_with_launch(asked, say)
     stage, why = Stage(asked, named_of({**options, "key": None}), found), options["purpose"]
     # An integration gives its key only to the first training, as a flag does.
     is_declared = options["key"] is not None and not why.is_integration
     other = None if (is_declared if place.is_first else settings.key or fork) else stage.find(why.state, say)
-    note = placement_note(place.verdict, identity.role)
+    note = placement_note(place.verdict, identity.role, why.kind)
     if note is not None and (place.is_first or not (other or found).resumed):
         say(note)
     if other is not None:
@@ -421,7 +427,9 @@ def _begin(who: Who, place: select_run.Where, options: Mapping[str, Any]) -> Run
         env = select_run.environment_of(place._replace(meeting=other.meeting), env, identity)
         code = {name: options[name] for name in NAMED if name != "key"}
         settings = read_settings(code, env, lambda line: None)
-    request.update(stage.fields())
+    request.update(stage.fields(), restarted=is_restarted(asked))
+    if why.alias is not None:
+        request["alias"] = why.alias
     if isinstance(parent, RankzeroError) and not found.resumed:
         raise parent
     if fork is not None:

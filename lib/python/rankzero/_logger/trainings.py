@@ -57,7 +57,7 @@ def begin(options: Mapping[str, Any], continues: bool = False, state: Optional[S
     if INTO in options:
         return join(options)
     with _lock():
-        run = join(options, "evaluation" if continues else "training", state)
+        run = join(options, "continuation" if continues else "training", state)
         if is_held(run) and not (continues and may_be_of(run, state)) and not isinstance(run, SilentRun):
             with opening_for("training", None if state is None else state[run_state.KEY]):
                 run = _next(run, options)

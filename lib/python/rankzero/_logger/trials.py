@@ -1,14 +1,12 @@
 """Whether a call of `init()` in a child process or thread starts a trial, or joins the open run."""
 
-import json
 import sys
 import threading
 from typing import Any, Mapping, NamedTuple
 
-from .._base.digest import digest_of
 from .._base.values import plain
 from .._rank.detect import ARGUMENT, Identity
-from .._rank.job import named_of, names_another
+from .._rank.job import named_of, names_another, plain_config_digest
 
 
 class Call(NamedTuple):
@@ -26,12 +24,15 @@ def call_of(options: Mapping[str, Any]) -> Call:
 
 def config_digest(config: Any) -> str:
     """Empty without a config. Equal to that of the Node client for a config of texts and integers."""
+    return plain_config_digest(plain_config(config))
+
+
+def plain_config(config: Any) -> Any:
+    """As JSON; None if it cannot be read."""
     try:
-        copy = plain(config)
-        text = json.dumps(copy, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
-        return digest_of("config", text)[:12] if copy else ""
+        return plain(config)
     except Exception:
-        return ""
+        return None
 
 
 def is_thread_trial(options: Mapping[str, Any], opener: Call, world_size: int) -> bool:

@@ -4,7 +4,7 @@ A port of lib/rank/claim.ts, which explains the fields.
 """
 
 import re
-from typing import Any, Dict, List, NamedTuple, Optional, Sequence
+from typing import Any, Dict, List, Mapping, NamedTuple, Optional, Sequence
 
 from .._base.digest import digest_of
 from .._base.process import Facts
@@ -36,6 +36,9 @@ class RunClaim(NamedTuple):
     named: str
     labels: str
     config: str
+    program: Mapping[str, Any] = {}
+    resumes: str = ""
+    managed: bool = False
 
 
 def command_digests(words: Sequence[str]) -> List[str]:

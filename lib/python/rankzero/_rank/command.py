@@ -6,6 +6,8 @@ from typing import Any, List
 
 from .._base.process import proc_file
 
+RAY = "ray"
+
 
 def command_words(world_size: int) -> List[str]:
     """The script and its arguments; empty if the code came from standard input."""
@@ -15,7 +17,7 @@ def command_words(world_size: int) -> List[str]:
         with suppress(Exception):
             context = sys.modules["ray.train"].get_context()
             if context.get_world_size() == world_size:
-                return ["ray", str(context.get_experiment_name()), *_ray_trial(context)]
+                return [RAY, str(context.get_experiment_name()), *_ray_trial(context)]
     if words[:1] == ["-c"]:
         return list(getattr(sys, "orig_argv", None) or proc_file("self/cmdline").split("\0")[:-1])[1:]
     return [] if words[:1] in ([""], ["-"]) else words

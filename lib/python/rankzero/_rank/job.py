@@ -1,4 +1,5 @@
 """The rendezvous IDs of a job's runs, and digests of their names. Pure. A port of lib/rank/job.ts."""
+import json
 from typing import Any, Mapping, Optional
 
 from .._base.digest import digest_of
@@ -30,6 +31,12 @@ def part_of(named: str, part: str) -> Optional[str]:
     """One digest of `named_of`; None if that part was not given."""
     digest = named.split(".")[PARTS.index(part)]
     return None if digest == NONE else digest
+
+
+def plain_config_digest(config: Any) -> str:
+    """Of a config as plain JSON; empty if it is empty."""
+    text = json.dumps(config, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
+    return digest_of("config", text)[:12] if config else ""
 
 
 def later_meeting(base: str, nth: int) -> str:

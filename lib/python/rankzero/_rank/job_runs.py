@@ -21,7 +21,8 @@ def read_job_log(path: str, launch: str) -> List[Dict[str, Any]]:
             lines = file.read(JOB_RUNS_BYTES_MAX).splitlines()
     except OSError:
         return found
-    for line in lines:
+    needle = json.dumps(launch).encode()
+    for line in (one for one in lines if needle in one):
         try:
             event = json.loads(line)
             if event["launch"] == launch:

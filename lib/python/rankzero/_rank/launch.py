@@ -10,6 +10,8 @@ class Begun(NamedTuple):
     nth: int
     named: str
     exit: Optional[int]
+    meeting: str = ""
+    failed: bool = False
 
 
 class Member:
@@ -24,7 +26,7 @@ class Member:
 
     @property
     def has_failed(self) -> bool:
-        return self.has_exited and self.run is not None and self.run.exit != 0
+        return self.has_exited and self.run is not None and (self.run.exit != 0 or self.run.failed)
 
 
 class Launch:
@@ -33,6 +35,11 @@ class Launch:
         self.base = base
         self.retries = retries
         self.follows_training = False
+        self.is_restart = False
+
+    @property
+    def has_failed(self) -> bool:
+        return any(one.has_failed for one in self.members)
 
     @property
     def is_live(self) -> bool:
@@ -40,6 +47,9 @@ class Launch:
 
     def seat_of(self, rank: int) -> Optional[Member]:
         return next((one for one in self.members if one.claim.rank == rank), None)
+
+    def peer_of(self, mine: RunClaim) -> Member:
+        return self.seat_of(mine.rank) or self.seat_of(0) or self.members[0]
 
     def has_same_start(self, mine: RunClaim) -> bool:
         """Nothing shows that another launcher has started the claim's process."""

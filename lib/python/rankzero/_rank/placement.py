@@ -6,9 +6,10 @@ A port of lib/rank/placement.ts, which explains it.
 from typing import Any, Dict, Iterable, List, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
 
 from .claim import RunClaim
+from .continuing import History
 from .job import part_of, trial_base
 from .launch import Begun, Launch, Member, find_launch, find_retried
-from .verdict import STAYING, History, judge
+from .verdict import STAYING, is_retriable, judge, judge_later
 
 LAUNCHES_COMPARED = 64
 
@@ -19,6 +20,9 @@ class Placement(NamedTuple):
     verdict: str
     follows_training: bool = False
     labels: str = ""
+    is_restart: bool = False
+    launch_id: str = ""
+    earlier: str = ""
 
 
 def place(events: Iterable[Mapping[str, Any]]) -> Dict[str, Placement]:
@@ -29,10 +33,17 @@ def place(events: Iterable[Mapping[str, Any]]) -> Dict[str, Placement]:
         if "trained" in event:
             job.trained.add(event["trained"])
         elif "home" in event:
-            claim = RunClaim(*(event[name] for name in RunClaim._fields))
+            claim = RunClaim(**{name: event[name] for name in RunClaim._fields if name in event})
             placements[claim.claim] = job.admit(claim, event["exited"])
         else:
-            run = Begun(event["base"], event["nth"], event["named"], event.get("exit"))
+            run = Begun(
+                event["base"],
+                event["nth"],
+                event["named"],
+                event.get("exit"),
+                event["meeting"],
+                "failed" in event,
+            )
             job.update(event.get("claim", ""), run)
     return placements
 
@@ -41,11 +52,13 @@ class _Group:
     def __init__(self) -> None:
         self.launches: List[Launch] = []
         self.by_base: Dict[str, List[Launch]] = {}
+        self.newest = ""
 
 
 class _Job:
     def __init__(self) -> None:
         self.trained: Set[str] = set()
+        self._opening: Dict[str, RunClaim] = {}
         self._live: Dict[str, Member] = {}
         self._groups: Dict[Tuple[str, str, str], _Group] = {}
         self._newest: Dict[str, int] = {}
@@ -57,6 +70,9 @@ class _Job:
         if member is not None and (member.run is None or run.nth >= member.run.nth):
             member.run = run
         self._newest[run.base] = max(run.nth, self._newest.get(run.base, 0))
+        first = self._opening.pop(run.base, None)
+        if first is not None:
+            self._group_of(first).newest = run.base if is_retriable(first) else ""
 
     def admit(self, claim: RunClaim, exited: Iterable[str]) -> Placement:
         for gone in exited:
@@ -78,17 +94,36 @@ class _Job:
         own = find_launch(launches, claim)
         if own is not None:
             own.members.append(member)
-            return Placement(own.base, 0, "joins", own.follows_training)
-        before = [one for one in group.by_base.get(home, ()) if _has_counted(one)]
-        verdict = judge(History(launches, before, home in self.trained), claim)
-        base = home if verdict in STAYING else self._new_base(claim)
+            return _placement_in(group, own, "joins", claim)
+        base, verdict = self._choose(launches, home, claim)
         launch = Launch(member, base, find_retried(launches, claim) if claim.world > 1 else None)
         launch.follows_training = (
             verdict == "follows" and not (claim.role or claim.pinned) and home in self.trained
         )
+        launch.is_restart = verdict == "restart"
         group.launches.append(launch)
-        group.by_base[base] = [*group.by_base.get(base, ()), launch][-LAUNCHES_COMPARED:]
-        return Placement(base, 0, verdict, launch.follows_training)
+        of_run = group.by_base.setdefault(base, [])
+        of_run.append(launch)
+        if len(of_run) > LAUNCHES_COMPARED:
+            del of_run[1]
+        return _placement_in(group, launch, verdict, claim)
+
+    def _choose(self, launches: Sequence[Launch], home: str, claim: RunClaim) -> Tuple[str, str]:
+        group = self._group_of(claim)
+
+        def history_of(base: str) -> History:
+            before = [one for one in group.by_base.get(base, ()) if _has_counted(one)]
+            return History(launches, before, base in self.trained)
+
+        retry = judge_later(history_of(group.newest), claim)
+        if retry is not None:
+            return group.newest, retry
+        verdict = judge(history_of(home), claim)
+        if verdict in STAYING:
+            return home, verdict
+        base = self._new_base(claim)
+        self._opening[base] = claim
+        return base, verdict
 
     def _home_of(self, claim: RunClaim) -> str:
         if (not claim.role and claim.kind != "pool") or claim.nodes != 1:
@@ -108,6 +143,27 @@ class _Job:
         name = trial_base(claim.home, "%s %d %s %s" % (claim.role, claim.world, claim.id, port))
         count = self._counts[name] = self._counts.get(name, -1) + 1
         return trial_base(name, str(count))
+
+
+def _placement_in(group: _Group, launch: Launch, verdict: str, mine: RunClaim) -> Placement:
+    launch_id, earlier = launch.members[0].claim.claim, _resumed_meeting(group, launch, mine)
+    return Placement(
+        launch.base, 0, verdict, launch.follows_training, "", launch.is_restart, launch_id, earlier
+    )
+
+
+def _resumed_meeting(group: _Group, own: Launch, mine: RunClaim) -> str:
+    if mine.role or mine.resumes not in ("key", "first"):
+        return ""
+    launches = [*group.by_base.get(mine.home, ()), *group.launches[-LAUNCHES_COMPARED:]]
+    runs: List[Begun] = [
+        one.run for launch in launches if launch is not own for one in launch.members if one.run
+    ]
+    for run in reversed(runs):
+        has_key = all(part_of(run.named, part) == part_of(mine.named, part) for part in ("key", "project"))
+        if has_key if mine.resumes == "key" else run.meeting == mine.home:
+            return run.meeting
+    return ""
 
 
 def _has_counted(launch: Launch) -> bool:

@@ -1,14 +1,15 @@
 """Which run this process begins: its claim, and the job's log. A port of lib/logger/where.ts."""
 import os
-from typing import Any, Dict, List, Mapping, NamedTuple, Optional
+from typing import Any, Dict, List, Mapping, NamedTuple, Optional, Tuple
 
 from .._base.process import Facts, is_running
 from .claim import command_digests, start_of
-from .command import command_words, spawner_pid
+from .command import RAY, command_words, spawner_pid
 from .detect import DEFAULT_ROLE, SINGLE, Identity, Owner, identify, task_of
 from .job import later_meeting, named_of, part_of, program_base, trial_base
 from .job_runs import add_to_job_log, job_runs_path, read_job_log
 from .placement import Placement, place
+from .program import describe_program
 from .rendezvous import Meeting, is_alone, launched_by, meeting_id, meeting_of_role
 from .role import is_separate_from
 from .supervisor_env import MARK, is_supervised
@@ -18,6 +19,7 @@ LABELS = {
     "name": ("RANKZERO_NAME", "COMET_START_EXPERIMENT_NAME"),
     "key": ("RANKZERO_KEY", "COMET_EXPERIMENT_KEY"),
 }
+RESUMING = ("allow", "must")
 OF_A_LAUNCH = ("meeting", "run", "owner")
 """Sources of a meeting whose job has further runs. After any other, a trial is a job of its own."""
 REUSED = ("master", "parent", "key")
@@ -33,6 +35,8 @@ class Caller(NamedTuple):
     named: str
     config: str
     kind: str
+    given: Mapping[str, Any]
+    """`key`, `resume`, and `config` as plain JSON."""
 
 
 class Where(NamedTuple):
@@ -56,6 +60,9 @@ class Where(NamedTuple):
     is_side: bool = False
     follows_training: bool = False
     labels: Optional[str] = None
+    is_restart: bool = False
+    launch_id: str = ""
+    earlier: str = ""
 
     @property
     def is_first(self) -> bool:
@@ -65,6 +72,8 @@ class Where(NamedTuple):
 
 _next: Dict[str, Where] = {}
 """The next run of this process, by `home`. Only its first one needs a decision."""
+_ended: List[Tuple[str, Dict[str, Any]]] = []
+"""The log and last line of this process, if that ends a run without an error."""
 
 
 def where_to(me: Caller, owner: Optional[Owner], key: Optional[str] = None) -> Where:
@@ -127,7 +136,9 @@ def _apart(me: Caller, where: Where, base: str) -> Where:
 def _placed(me: Caller, where: Where) -> Where:
     known = None if me.identity.pool else _next.get(where.home)
     if known is not None:
-        return known._replace(config=me.config)
+        key = part_of(me.named, "key")
+        ended = (line["meeting"] for _, line in _ended if key and part_of(line["named"], "key") == key)
+        return known._replace(config=me.config, earlier=next(ended, known.earlier))
     if where.path is None:
         return where
     claim = _claim_of(me, where)
@@ -137,7 +148,8 @@ def _placed(me: Caller, where: Where) -> Where:
         where = _apart(me, where, found.base)._replace(labels=found.labels)
     where = where._replace(
         nth=found.nth, meeting=later_meeting(found.base, found.nth), claim=claim["claim"],
-        verdict=found.verdict, follows_training=found.follows_training,
+        verdict=found.verdict, follows_training=found.follows_training, is_restart=found.is_restart,
+        launch_id=found.launch_id, earlier=found.earlier,
         is_local=claim["nodes"] == 1 and not is_pool and (where.is_side or found.base != where.home),
     )
     if not is_pool:
@@ -149,6 +161,7 @@ def _claim_of(me: Caller, where: Where) -> Dict[str, Any]:
     env, facts, identity = me.env, me.facts, me.identity
     start = start_of(env, facts, identity, is_supervised(env))
     is_unsure = where.source in REUSED or (start["nodes"] != 1 and where.source not in OF_A_LAUNCH)
+    words = command_words(identity.world_size)
     return {
         **start, "claim": os.urandom(8).hex(), "home": where.home, "under": where.parent or "",
         "role": "" if identity.role == DEFAULT_ROLE else identity.role,
@@ -156,10 +169,19 @@ def _claim_of(me: Caller, where: Where) -> Dict[str, Any]:
         "kind": "pool" if identity.pool else "side" if where.is_side else me.kind,
         "plain": identity.source == SINGLE and not where.is_side,
         "pinned": identity.world_size > 1 and is_unsure, "spawner": spawner_pid(),
-        "command": command_digests(command_words(identity.world_size)),
+        "command": command_digests(words), "program": describe_program(words, me.given["config"]),
+        "resumes": _resumes_of(me, where), "managed": words[:1] == [RAY],
         "named": me.named, "labels": _labels_of(env), "config": me.config,
         "launch": where.scope, "pid": facts.pid, "start": facts.proc_start, "thread": 0,
     }
+
+
+def _resumes_of(me: Caller, where: Where) -> str:
+    env, key, mode = me.env, me.given["key"], me.given["resume"]
+    if mode in RESUMING and key is not None:
+        return "first" if key == env.get("RANKZERO_RUN") and where.is_first else "key"
+    is_resumed = env.get("RANKZERO_RESUME") in RESUMING or env.get("RANKZERO_RESUMES") == where.job
+    return "job" if is_resumed or mode in RESUMING else ""
 
 
 def _decide(path: str, claim: Dict[str, Any]) -> Placement:
@@ -208,14 +230,22 @@ def tell_run(where: Where, identity: Identity, named: str, exit: Optional[int]) 
     if exit is None and not identity.pool:
         _next[where.home] = where._replace(
             nth=where.nth + 1, meeting=later_meeting(where.base, where.nth + 1), verdict="joins",
-            follows_training=False, labels=None,
+            follows_training=False, labels=None, earlier="",
         )
     if where.path is not None and not (identity.pool and where.is_first):
-        add_to_job_log(where.path, {
+        line = {
             "claim": where.claim, "base": where.base, "nth": where.nth, "meeting": where.meeting,
             "rank": identity.rank, "world": identity.world_size, "pid": os.getpid(), "launch": where.scope,
             "named": named, "exit": exit, "local": where.is_local,
-        })
+        }
+        add_to_job_log(where.path, line)
+        _ended[:] = [(where.path, line)] if exit == 0 else []
+
+
+def tell_failed() -> None:
+    """The process exits with an error. If it has ended its run well, its command may still be retried."""
+    for path, line in _ended:
+        add_to_job_log(path, {**line, "failed": True})
 
 
 def tell_trained(where: Where) -> None:
@@ -227,3 +257,4 @@ def tell_trained(where: Where) -> None:
 def forget() -> None:
     """In a forked child: it has begun nothing yet."""
     _next.clear()
+    _ended.clear()

@@ -1,18 +1,28 @@
-"""Whether a new launch logs to the job's first run. Pure. A port of lib/rank/verdict.ts."""
+"""Whether a new launch continues the job's first or newest run. Pure. A port of lib/rank/verdict.ts."""
 
-from typing import NamedTuple, Optional, Sequence
+from typing import List, Optional, Sequence
 
 from .claim import RunClaim
-from .job import names_another, names_another_key, part_of
-from .launch import Launch, repeats
+from .continuing import History, compare, is_declared, is_retry
+from .launch import Launch
 
-STAYING = ("first", "restart", "follows", "nodes")
+STAYING = ("first", "restart", "retry", "resume", "follows", "nodes")
 
 
-class History(NamedTuple):
-    all: Sequence[Launch]
-    before: Sequence[Launch]
-    is_trained: bool
+def is_retriable(claim: RunClaim) -> bool:
+    return claim.kind != "side" and claim.nodes == 1 and (claim.spawner == 0 or claim.world > 1)
+
+
+def judge_later(history: History, mine: RunClaim) -> Optional[str]:
+    before = history.before
+    if not (before and before[-1].has_failed and is_retriable(mine)) or _has_several_runs(before):
+        return None
+    verdict = _judge_after(before[-1], history, mine)
+    return verdict if verdict in ("restart", "retry") else None
+
+
+def _has_several_runs(launches: Sequence[Launch]) -> bool:
+    return any(one.run is not None and one.run.nth > 0 for launch in launches for one in launch.members)
 
 
 def judge(history: History, mine: RunClaim) -> str:
@@ -20,7 +30,7 @@ def judge(history: History, mine: RunClaim) -> str:
     before = shared or history.before
     if not before:
         return "first"
-    if any(one.run is not None and one.run.nth > 0 for launch in before for one in launch.members):
+    if _has_several_runs(before):
         return "several"
     last = before[-1]
     verdict = _judge_after(last, history._replace(before=before), mine)
@@ -41,9 +51,9 @@ def _is_known_to_all(last: Launch, mine: RunClaim) -> bool:
 
 def _judge_after(last: Launch, history: History, mine: RunClaim) -> str:
     restarted = _find_restarted(history.all, mine)
-    if restarted is not None:
-        return "restart" if restarted.base == last.base else "several"
-    peer = last.seat_of(mine.rank) or last.seat_of(0) or last.members[0]
+    if restarted:
+        return "restart" if all(one.base == last.base for one in restarted) else "several"
+    peer = last.peer_of(mine)
     is_running = any(
         not one.has_exited and (one.claim.rank == mine.rank or not launch.has_same_start(mine))
         for launch in history.before
@@ -52,48 +62,24 @@ def _judge_after(last: Launch, history: History, mine: RunClaim) -> str:
     if is_running and mine.role and mine.world > 1:
         return "first"
     is_spawned = mine.spawner != 0 and (mine.world == 1 or mine.spawner == peer.claim.spawner)
-    is_evaluation = mine.kind == "evaluation" and mine.world > 1
-    if mine.kind == "side" or (is_spawned and not (mine.role or mine.under or is_evaluation)):
+    is_of_trainer = mine.kind in ("evaluation", "continuation") and mine.world > 1
+    if mine.kind == "side" or (is_spawned and not (mine.role or mine.under or is_of_trainer)):
         return "trial"
     if is_running:
         return "running"
-    if not is_spawned and any(one.has_failed for one in last.members) and _is_retry_of(peer.claim, mine):
-        return "restart"
-    return _difference_from(last, peer.claim, history, mine) or ("restart" if peer.has_failed else "follows")
+    if not is_spawned and is_retry(history, mine):
+        return "restart" if mine.managed else "retry"
+    return "resume" if is_declared(history, mine) else compare(history, last, mine)
 
 
-def _find_restarted(launches: Sequence[Launch], mine: RunClaim) -> Optional[Launch]:
+def _find_restarted(launches: Sequence[Launch], mine: RunClaim) -> List[Launch]:
     if mine.restarts is None:
-        return None
-    for launch in reversed(launches):
-        if any(one.claim.id == mine.id and one.claim.launcher == mine.launcher for one in launch.members):
-            first = launch.members[0].claim
-            is_resized = mine.launcher != "" and first.world != mine.world
-            return launch if mine.restarts > (first.restarts or 0) or is_resized else None
-    return None
-
-
-def _is_retry_of(failed: RunClaim, mine: RunClaim) -> bool:
-    return repeats(failed, mine) and all(
-        not names_another_key(new, old) and part_of(new, "project") == part_of(old, "project")
-        for new, old in ((mine.named, failed.named), (mine.labels, failed.labels))
-    )
-
-
-def _difference_from(last: Launch, theirs: RunClaim, history: History, mine: RunClaim) -> Optional[str]:
-    if names_another(mine.named, theirs.named) or names_another(mine.labels, theirs.labels):
-        return "name"
-    if mine.role:
-        return None
-    if mine.kind == "drop-in":
-        return "drop-in"
-    is_later_test = mine.kind == "evaluation" and history.all[-1] is not last
-    if history.is_trained and (mine.kind == "training" or is_later_test):
-        return "training"
-    if mine.config != theirs.config and (mine.config or not mine.under):
-        return "config"
-    return "config" if any(_given_by(one.claim) > _given_by(theirs) for one in last.members) else None
-
-
-def _given_by(claim: RunClaim) -> int:
-    return len(claim.named) + len(claim.config)
+        return []
+    own = [
+        launch
+        for launch in launches
+        if any(one.claim.id == mine.id and one.claim.launcher == mine.launcher for one in launch.members)
+    ]
+    last = own[-1].members[0].claim if own else mine
+    is_resized = mine.launcher != "" and last.world != mine.world
+    return own if mine.restarts > (last.restarts or 0) or is_resized else []

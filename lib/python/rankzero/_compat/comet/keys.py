@@ -66,7 +66,8 @@ def _runs() -> List[Summary]:
 
 
 def _runs_with(key: str) -> List[Summary]:
-    return [one for one in _runs() if key in (one["key"], comet_key(one["key"]))]
+    runs = ({**one, "key": key} if key in one.get("aliases", ()) else one for one in _runs())
+    return [one for one in runs if key in (one["key"], comet_key(one["key"]))]
 
 
 def _is_parents(found: Summary) -> bool:

@@ -46,12 +46,12 @@ def open_run(request: Request) -> Run:
     if request.key is not None and request.resumes:
         options = keys.options_for(request.key, project or os.environ.get("COMET_PROJECT_NAME"))
     _used_keys.add(request.key)
-    kind = "side" if purpose.current().kind == "side" else "script" if request.key else "drop-in"
+    kind = "side" if purpose.current().kind == "side" else "id" if request.key else "drop-in"
     # Under `rankzero run`, these variables would override the key and project of the run that was found.
     names = (KEY, "COMET_PROJECT_NAME") if options["key"] != request.key else ()
     hidden = {name: os.environ.pop(name) for name in names if name in os.environ}
     try:
-        with environment(for_daemons), purpose.opening_for(kind):
+        with environment(for_daemons), purpose.opening_for(kind, alias=options["key"]):
             run = init(**options, capture=request.capture)
     finally:
         os.environ.update(hidden)

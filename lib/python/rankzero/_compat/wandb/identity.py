@@ -9,7 +9,11 @@ from typing import Any, Dict, Mapping, NamedTuple, Optional, Tuple
 from ..._base.bounded_io import read_aside
 from ..._base.digest import digest_of
 from ..._base.limits import ROLE_CHARS_MAX
+from ..._base.process import read_facts
 from ..._base.settings import read_settings, read_text
+from ..._rank.detect import parse_owner
+from ..._rank.owner import with_mark
+from ..._rank.select_run import RESUMING
 from .names import Error, util
 
 MODES = {True: "auto", "true": "auto", "1": "auto", False: None, "false": None, "0": None, "": None}
@@ -85,13 +89,17 @@ def _moment_of(name: str, text: Any) -> Optional[Tuple[str, int]]:
 
 def _by_id(run_id: str, mode: Optional[str], env: Mapping[str, str]) -> Dict[str, Any]:
     """An ID is a run key, unless the script took it from `run.id` of a run that had none of its own."""
+    resumes = mode in RESUMING
     if run_id == env.get("RANKZERO_RUN"):
-        return {}
+        owner = parse_owner(with_mark(env), read_facts())
+        is_parents = owner is not None and owner.meeting == env.get("RANKZERO_MEETING")
+        return {"key": run_id, "resume": mode} if resumes and not is_parents else {}
     if re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}", run_id):
         path = os.path.join(read_settings({}, env, lambda line: None).dir, run_id, "status.json")
         with suppress(ValueError, KeyError, TypeError):
             status = json.loads(read_aside(path))
-            return {"key": status["key"], "project": status["project"], "resume": mode}
+            # A newer run may have the same key.
+            return {"key": run_id if resumes else status["key"], "project": status["project"], "resume": mode}
     try:
         read_text(run_id)
     except ValueError:

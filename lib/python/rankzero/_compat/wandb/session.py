@@ -78,6 +78,7 @@ class Session:
         Args:
             options: The keyword arguments of `wandb.init()`. `settings` is a dict or has attributes. What
                 is missing is read from the `WANDB_*` variables. `reinit` is left to the caller.
+                `generated_id` is the ID that the real wandb returns to the script.
             is_mirror: Whether the real wandb logs too. A run to resume may then exist only on its server.
 
         Raises:
@@ -104,12 +105,14 @@ class Session:
             if sweeps.trial is None:
                 target = target_of({**options, "run_id": run_id}, settings, os.environ)
             is_own_id = sweeps.trial is not None or target.options.get("key") == str(run_id)
+            is_own_id = is_own_id and "project" not in target.options and run_id != os.getenv("RANKZERO_RUN")
             if run_id and is_own_id and target.options.get("rank") is None:
                 described["name"] = described["name"] or run_id
             capture = False if setting_of("console", {}, settings, os.environ) == "off" else None
             root = str(options.get("dir") or os.environ.get("WANDB_DIR"))
             own = {"config": config, "capture": capture, "dir": root if is_bucket_url(root) else None}
-            with opening_for("side" if sweeps.trial else "script" if target.id else "drop-in"):
+            kind = "side" if sweeps.trial else "id" if target.id else "drop-in"
+            with opening_for(kind, alias=target.options.get("key") or options.get("generated_id")):
                 run = _start({**described, **own, **target.options}, is_mirror)
         session = cls(run, target, described, setting_of("mode", options, settings, os.environ) == "shared")
         if run.resumed:

@@ -53,7 +53,11 @@ class Recorder:
     """Each method takes the arguments of the wandb function that it is called for."""
 
     def __init__(self, run: Any, options: Mapping[str, Any], is_beside: bool) -> None:
-        self.session = Session.open({**options, "config": _public(run._config._as_dict())}, is_beside)
+        own = {
+            "config": _public(run._config._as_dict()),
+            "generated_id": run._settings.run_id if is_beside else None,
+        }
+        self.session = Session.open({**options, **own}, is_beside)
         self.log = self.session.log
         self.mode = options.get("mode")
         self.error: Optional[BaseException] = None

@@ -1,0 +1,139 @@
+/**
+ * Whether a launch is the same training as the launches of a run, all of which have exited. Pure.
+ *
+ * An extra run loses nothing and a wrong merge does, so a launch continues a run only on evidence.
+ */
+import type { RunClaim } from './claim.ts'
+import { namesAnother, partOf } from './job.ts'
+import { hasFailed, hasSameCommand, peerOf, repeats, seatOf, type Launch } from './launch.ts'
+
+export type Difference = 'name' | 'config' | 'script' | 'arguments' | 'repeat' | 'training' | 'drop-in'
+
+/** The earlier launches of the claim's role, oldest first. */
+export interface History {
+  all: readonly Launch[]
+  /** Those in the run that the claim might continue. */
+  before: readonly Launch[]
+  /** A framework integration has trained in that run. */
+  isTrained: boolean
+}
+
+const NAMES = ['named', 'labels'] as const
+const INTEGRATIONS: readonly RunClaim['kind'][] = ['training', 'continuation', 'evaluation']
+
+/** The script asks to resume this run, by its ID or by a key that one of its ranks has passed. */
+export function isDeclared({ before }: History, mine: RunClaim): boolean {
+  if (mine.role !== '' || INTEGRATIONS.includes(mine.kind)) return false
+  if (mine.resumes !== 'key') return mine.resumes === 'first'
+  return before.some(({ members }) => members.some(({ claim }) => hasSameKey(claim, mine)))
+}
+
+export function isRetry(history: History, mine: RunClaim): boolean {
+  const last = ofScript(history, mine).at(-1)
+  if (last === undefined || !last.members.some(hasFailed)) return false
+  const theirs = peerOf(last, mine).claim
+  if (!hasSameKey(theirs, mine)) return false
+  if ((mine.kind === 'id' || mine.managed) && repeats(theirs, mine)) return true
+  if (!repeatsCommand(history, theirs, mine)) return false
+  // The other nodes see no name or config, and will continue.
+  if (isPartlyElsewhere(last, mine) && last.members.some(({ claim }) => knowsLess(claim, last))) return true
+  if (!repeatsConfig(history, theirs, mine)) return false
+  const isNewName = isRenamed(theirs, mine)
+  if (!addsResumeOption(history, mine) && (isNewName || knowsLess(mine, last))) return false
+  // A run that fits better, or as well and is newer, has taken the failed one's place.
+  const rivals = ofOtherRuns(history.all.slice(isNewName ? 0 : history.all.indexOf(last) + 1), last, mine)
+  return !rivals.some(
+    (other) =>
+      !isRenamed(other, mine) && repeatsCommand(history, other, mine) && repeatsConfig(history, other, mine),
+  )
+}
+
+/** For a launch that is no retry. `resume`: it repeats a command to go on. `follows`: another program. */
+export function compare(history: History, last: Launch, mine: RunClaim): Difference | 'resume' | 'follows' {
+  const same = ofScript(history, mine).at(-1)
+  const theirs = peerOf(same ?? last, mine).claim
+  if (isRenamed(theirs, mine)) return 'name'
+  if (mine.role !== '') return 'follows'
+  if (mine.kind === 'drop-in') return 'drop-in'
+  // Integrations need no config. A test belongs to the training before it.
+  const isOfLaterRun = INTEGRATIONS.includes(mine.kind) && history.all.at(-1) !== last
+  if (history.isTrained && (mine.kind === 'training' || isOfLaterRun)) return 'training'
+  const isOfParent = mine.config === '' && mine.under !== ''
+  if ((mine.config !== theirs.config && !isOfParent) || knowsLess(mine, same ?? last)) return 'config'
+  if (isOfParent || followsByKind(history, same, mine)) return 'follows'
+  const rivals = ofOtherRuns(history.all, last, mine).filter(
+    (other) => other.config === mine.config && !isRenamed(other, mine),
+  )
+  // A further script, such as a test, may be about any training that has its config.
+  const isFurtherScript = ofScript(history, mine)[0] !== history.before[0]
+  if (isFurtherScript && rivals.length > 0) return 'script'
+  if (same === undefined) return mine.config === '' ? 'script' : 'follows'
+  if (!repeatsCommand(history, theirs, mine)) return 'arguments'
+  // A rank on another node may have failed, and that node will continue.
+  if (isPartlyElsewhere(same, mine)) return 'follows'
+  const isAmbiguous = rivals.some((other) => repeatsCommand(history, other, mine))
+  return declaresResume(history, mine) && !isAmbiguous ? 'resume' : 'repeat'
+}
+
+/** @param same The last launch of its script. */
+function followsByKind({ before }: History, same: Launch | undefined, { kind }: RunClaim): boolean {
+  // It may yet turn out to be the next training, whose success would hide that failure.
+  if (kind === 'evaluation') return same?.members.some(hasFailed) !== true
+  if (kind !== 'training') return kind === 'id' || kind === 'continuation'
+  const isPreparation = ({ members }: Launch): boolean =>
+    members.every((one) => one.claim.kind !== 'training' && !hasFailed(one))
+  return before.every(isPreparation)
+}
+
+const ofScript = ({ before }: History, mine: RunClaim): Launch[] =>
+  before.filter((launch) => peerOf(launch, mine).claim.program?.script === mine.program?.script)
+
+/** The other nodes of a launch know nothing of what has run on this one alone. */
+const ofOtherRuns = (all: readonly Launch[], own: Launch, mine: RunClaim): RunClaim[] =>
+  all
+    .flatMap(({ base, members }) => (base === own.base ? [] : members.map(({ claim }) => claim)))
+    .filter(({ nodes }) => mine.nodes === 1 || nodes !== 1)
+
+/** If the run began with a resume option, that may name the checkpoint that it fine-tunes. */
+function addsResumeOption(history: History, mine: RunClaim): boolean {
+  const [first] = ofScript(history, mine)
+  const began = first && peerOf(first, mine).claim
+  return mine.program?.hasResumeOption === true && began?.program?.hasResumeOption === false
+}
+
+const declaresResume = (history: History, mine: RunClaim): boolean =>
+  Boolean(mine.resumes) || addsResumeOption(history, mine)
+
+function repeatsCommand(history: History, theirs: RunClaim, mine: RunClaim): boolean {
+  // Code from standard input has only its config to be recognized by.
+  if (mine.command.length === 0 && mine.config === '') return false
+  if (!declaresResume(history, mine)) return hasSameCommand(theirs, mine)
+  return mine.program?.commands.some((one) => theirs.program?.commands.includes(one)) === true
+}
+
+const repeatsConfig = (history: History, theirs: RunClaim, mine: RunClaim): boolean =>
+  declaresResume(history, mine)
+    ? theirs.program?.config === mine.program?.config
+    : theirs.config === mine.config
+
+const isRenamed = (theirs: RunClaim, mine: RunClaim): boolean =>
+  NAMES.some((by) => namesAnother(mine[by], theirs[by]))
+
+/** It has the same project, and no other key. */
+const hasSameKey = (theirs: RunClaim, mine: RunClaim): boolean =>
+  NAMES.every(
+    (by) =>
+      partOf(mine[by], 'project') === partOf(theirs[by], 'project') &&
+      [null, partOf(theirs[by], 'key')].includes(partOf(mine[by], 'key')),
+  )
+
+const givenBy = ({ named, config }: RunClaim): number => named.length + config.length
+
+/** Only other ranks have described the run, so this one cannot tell what they will pass next. */
+function knowsLess(mine: RunClaim, launch: Launch): boolean {
+  const given = givenBy(seatOf(launch, mine.rank)?.claim ?? mine)
+  return launch.members.some(({ claim }) => givenBy(claim) > given)
+}
+
+const isPartlyElsewhere = ({ members }: Launch, mine: RunClaim): boolean =>
+  mine.nodes !== 1 && members.length < members[0].claim.world
