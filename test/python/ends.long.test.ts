@@ -103,6 +103,7 @@ describe('init()', () => {
     expect(left!.origin).toMatchObject({ rank: 1, worldSize: 4, localRank: 0, role: 'worker', run: null })
     expect(left!.taken[0]!.body).toEqual({
       source: 'argument', project: 'p', name: 'n', key: 'k', config: { lr: 'NaN', big: `${2n ** 80n}` },
+      restarted: false,
       runtime: expect.objectContaining({
         python: expect.any(String), directory: expect.any(String), path: expect.any(Array),
       }),

@@ -12,10 +12,12 @@ const SCRIPTS = [...PAGE.matchAll(/```sh\n([^`]+)```\n\nThis gives \*\*(\d)/g)]
 /** It fails after `end()`, which only the exit hooks see. */
 const PROGRAM = `
 import os, sys, rankzero
-with rankzero.init(config={"layers": 2}) as run:
-    run.log({str(os.getpid()): 1})
-print("logged")
-sys.exit("FAILS" in os.environ)`
+def main():
+    with rankzero.init(config={"layers": 2}) as run:
+        run.log({str(os.getpid()): 1})
+    print("logged")
+    return "FAILS" in os.environ
+sys.exit(main())`
 
 it.each(SCRIPTS.map(([, text = '', runs]) => [text, Number(runs)]))('script %$', async (text, runs) => {
   const place = new WheelPlace({ RANKZERO_PROVENANCE: 'no', PATH: `${BIN}:${process.env['PATH']}` })

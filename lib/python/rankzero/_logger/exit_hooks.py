@@ -11,9 +11,11 @@
 """
 import atexit
 import builtins
+import os
 import sys
 import threading
 from contextlib import suppress
+from functools import lru_cache
 from time import monotonic
 from typing import Any, Callable, List, Optional
 
@@ -161,6 +163,7 @@ def _chain_threading_excepthook() -> None:
     replace(threading, "excepthook", excepthook)
 
 
+@lru_cache(maxsize=None)
 def _chain_exits() -> None:
     before = sys.exit
 
@@ -190,3 +193,8 @@ def _note_exit(status: Any) -> None:
     error = sys.exc_info()[1] if code != 0 else None
     for run in list(_runs):
         run._lifecycle.note(code, None if error is run._lifecycle.handled_before else error)
+
+
+# `sys.exit(main())` looks the function up before init(), and a launch script may retry that failure.
+if "RANKZERO_SUPERVISOR" in os.environ:
+    _chain_exits()
