@@ -2,10 +2,10 @@
 import { expect, it } from 'vitest'
 import { identify, namedOf, place, retriableBases, startOf, type Env } from '../../lib/rank/index.ts'
 import { python } from '../python/kit.ts'
-import { random } from '../scenario/harness.ts'
 import { sized } from '../setup/tier.ts'
 import { byHand, byMpirun, byTorchrun, FACTS, HOME, JobLog, type Call } from './job-log.ts'
-import { faultsOf, generate, optionsOf, ranksOf, type Line, type Outcome, type Script } from './scripts.ts'
+import { generate } from './scripts.ts'
+import { firstFault, simulate } from './simulate.ts'
 
 /** What the process does before the next one calls `init()`. By default, it finishes and exits. */
 type Step = Call & {
@@ -79,6 +79,18 @@ const CASES: [what: string, Step[], runs: string, verdict: string][] = [
   ['fine-tunes of two checkpoints', [from('a', FAILS), from('b')], 'AB', 'config'],
   ['… which a resumed job takes for one', [from('a', FAILS), from('b', RESUMED)], 'AA', 'retry'],
   ['a new rank, which has no name', [named('a', FAILS), rank(1)], 'AB', 'config'],
+  [
+    'a training after a retry that was split off',
+    [rank(0, { ...X, ...FAILS }), rank(1, FAILS), rank(1), rank(0, X), rank(0, X)],
+    'AABBC',
+    'repeat',
+  ],
+  [
+    'the test of another training in a resumed job',
+    [X, { ...X, ...TEST }, { ...X, args: ['b'] }, { ...X, ...TEST, ...RESUMED }],
+    'AABC',
+    'script',
+  ],
   ['a retry after a kill', [{ after: 'is killed' }, {}], 'AA', 'retry'],
   ['a retry of a script that had ended its run', [{ after: 'fails after end()' }, {}], 'AA', 'retry'],
   ['a retry after a test', [{ ...X, ...FAILS }, { ...X, ...TEST }, X], 'AAA', 'retry'],
@@ -223,61 +235,8 @@ it('keeps a run open for a retry that is still in init() when a newer run begins
   expect(retriableBases(log.events)).toEqual(new Set([newer.base]))
 })
 
-function envOf({ by, world, port }: Line, nodes: number, at: number, n: number, attempt: number): Env {
-  const plain = byHand(n, world, port + 10 * attempt, world / nodes)
-  if (by === 'python' || by === 'hand') return by === 'hand' ? plain : {}
-  if (by === 'mpirun') return byMpirun(n, world, at)
-  return byTorchrun(plain, at, attempt, by === 'standalone' ? `id${at}` : 'none')
-}
-
-/** Ranks call `init()` in any order, and may exit before the next one calls it. */
-function simulate(
-  { lines, nodes, parent, resumed }: Script,
-  seed: number,
-): { logs: JobLog[]; runs: Outcome[] } {
-  const [next, logs] = [random(seed), [new JobLog('a'), new JobLog('b')]]
-  const runs = new Map<string, Outcome>()
-  let waiting: (() => void)[] = []
-  if (parent) logs[0]!.init({})
-  for (const [at, line] of lines.entries()) {
-    for (const attempt of line.restarts ? [0, 1] : [0]) {
-      const exits: (() => void)[] = []
-      const ranks = Array.from({ length: ranksOf(line) }, (_, n) => n)
-      for (const n of ranks.sort(() => next() - 0.5)) {
-        const log = logs[nodes === 2 ? n : 0]!
-        const { name, config } = optionsOf(line, n)
-        const placed = log.init({
-          env: envOf(line, nodes, at, n, attempt),
-          args: line.args,
-          script: line.script,
-          code: { name },
-          config,
-          resumes: resumed ? 'job' : '',
-          role: line.role ?? '',
-          kind: line.dropIn ? 'drop-in' : 'script',
-          under: parent ? 'parent' : '',
-        })
-        const [run, id] = [runs.get(placed.base), `${at}.${attempt}`]
-        runs.set(placed.base, { ...run, [id]: (run?.[id] ?? 0) + 1 })
-        const fails = line.fails || (line.restarts && attempt === 0)
-        const exit = () => log.exit(placed, !fails ? 0 : next() < 0.5 ? 1 : null)
-        if (!line.background && next() < 0.3) exit()
-        else exits.push(exit)
-      }
-      if (line.background) waiting = exits
-      else for (const exit of exits) exit()
-    }
-    if (!line.background) for (const exit of waiting.splice(0)) exit()
-  }
-  return { logs, runs: [...runs.values()] }
-}
-
 it('keeps the trainings of random launch scripts whole and apart', () => {
-  for (let seed = 1; seed <= sized({ quick: 2000, full: 50_000 }); seed++) {
-    const script = generate(seed)
-    const faults = faultsOf(script, simulate(script, seed).runs)
-    expect(faults, `seed ${seed}: ${JSON.stringify(script)}`).toEqual([])
-  }
+  expect(firstFault(200)).toBeNull()
 })
 
 const PYTHON = `
