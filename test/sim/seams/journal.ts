@@ -13,7 +13,7 @@ import type { Process } from '../world.ts'
 import { openSync } from './fs.ts'
 
 export { markApart, markConflict } from '../../../lib/journal/apart.ts'
-export { listJournals } from '../../../lib/journal/reader.ts'
+export { isStandby, listJournals, listStandbys } from '../../../lib/journal/reader.ts'
 export { bootId, livesAs, pidNamespace, procStart } from './process.ts'
 export { removeFile } from './process.ts'
 
