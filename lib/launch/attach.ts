@@ -1,13 +1,12 @@
 /** The supervisor's call of `rankzero attach` (cli/attach/index.ts), which finds the run to continue. */
-import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
-import { messageOf, RankzeroError, type ErrorCode } from '../base/errors.ts'
-import { parseJson } from '../base/subprocess.ts'
+import { RankzeroError, type ErrorCode } from '../base/errors.ts'
 import { say } from '../base/terminal.ts'
 import { signatureOf } from '../lock/core-requeue.ts'
 import { restartCount } from '../lock/resume.ts'
 import { DEFAULT_ROLE } from '../record/index.ts'
+import { callAttach } from './call-attach.ts'
 import type { Part } from './core-part.ts'
 import type { DaemonPlace } from './daemons.ts'
 import type { JobPlace, SuperviseOptions, Wanted } from './job.ts'
@@ -19,6 +18,8 @@ export const RESUME_MODES: readonly string[] = ['allow', 'must', 'never']
 export interface Provisional extends Pick<Wanted, 'resume' | 'name' | 'on-collision'> {
   /** The project for which the choice holds; null: that of a script that names none. */
   project: string | null
+  /** It also holds for ranks above 0 that name none; see `RunStatus['stage']`. */
+  leavesProject?: true | undefined
 }
 
 export interface Attached {
@@ -40,8 +41,6 @@ export interface Attached {
   /** When this job was admitted (ms), if the run's earlier jobs have started further runs. */
   stagesSince?: number
 }
-
-type Answer = Attached | { error: { code: ErrorCode; message: string; remedy: string } }
 
 /** Errors in what the user asked for. Any other failure stops COMMAND only under `--resume must`. */
 const STOPPING: readonly ErrorCode[] = [
@@ -89,33 +88,14 @@ export async function attachJob(
   }
   const args = Object.entries(flags).flatMap(([name, value]) => (value == null ? [] : [`--${name}=${value}`]))
   if (part.kind === 'join' && part.head !== 'here') args.push('--guest')
-  const answer = await call(place, args, abort)
+  const answer = await callAttach<Attached>(place, args, abort)
   if (!('error' in answer)) return answer
-  const { code, message, remedy } = answer.error
+  const { code, message, remedy, detail } = answer.error
   if (abort.aborted) return null
-  if (STOPPING.includes(code) || wanted.resume === 'must') throw new RankzeroError(code, message, remedy)
+  if (STOPPING.includes(code) || wanted.resume === 'must')
+    throw new RankzeroError(code, message, remedy, { detail })
   if (options.resume === null) say(`cannot look for a run to resume, so a new run starts: ${message}`)
   return null
-}
-
-function call({ cli, env }: DaemonPlace, args: readonly string[], signal: AbortSignal): Promise<Answer> {
-  const [program = '', ...rest] = [...cli, 'attach', ...args]
-  const failed = (message: string): Answer => ({ error: { code: 'INTERNAL', message, remedy: '' } })
-  return new Promise((resolve) => {
-    const child = spawn(program, rest, {
-      env: { ...env, NODE_OPTIONS: undefined },
-      signal,
-      stdio: ['ignore', 'pipe', 'inherit'],
-    })
-    let output = ''
-    child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
-      output += chunk
-    })
-    child.on('error', (error) => resolve(failed(messageOf(error))))
-    child.on('close', (status, killer) =>
-      resolve(parseJson<Answer>(output) ?? failed(`rankzero attach ended with ${killer ?? status}`)),
-    )
-  })
 }
 
 /** Tells init() what the supervisor found, which saves each rank a look-up. */

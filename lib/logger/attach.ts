@@ -51,7 +51,7 @@ interface Answer extends Partial<Attached> {
   why?: string
   role?: string | null
   key?: string | null
-  provisional?: { project: string | null }
+  provisional?: { project: string | null; leavesProject?: true }
   error?: Pick<RankzeroError, 'code' | 'message' | 'remedy'>
 }
 
@@ -117,7 +117,10 @@ function fromSupervisor({ env, identity, where, settings, mode }: Request): Answ
   if (!isFirst(where) || where.earlier !== '' || wasRestarted(env.TORCHELASTIC_RESTART_COUNT)) return null
   const told = objectOf(env.RANKZERO_ATTACHED)
   if (told === null || (told.role ?? DEFAULT_ROLE) !== (identity.role ?? DEFAULT_ROLE)) return null
-  if (told.provisional && (told.run === null || told.provisional.project !== projectOf(settings))) return null
+  const { provisional } = told
+  const project =
+    projectOf(settings) ?? (provisional?.leavesProject && identity.rank > 0 ? provisional.project : null)
+  if (provisional && (told.run === null || provisional.project !== project)) return null
   const key = settings.key.value
   if (mode !== undefined && key !== null && key !== told.key) return null
   return mode === (told.resumed ? 'never' : 'must') ? null : told

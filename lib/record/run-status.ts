@@ -114,9 +114,10 @@ export interface RunStatus {
   continuations?: ({ role: string } & Continuation)[]
   /**
    * The job's first run, and the labels of the latest ranks; see `Bodies['open']`. `outlived`: these ranks
-   * have finished, and their job went on without completing.
+   * have finished, and their job went on without completing. `leavesProject`: only some of them named the
+   * project.
    */
-  stage?: { of: string; labels: string[]; outlived?: true }
+  stage?: { of: string; labels: string[]; outlived?: true; leavesProject?: true }
   metricCount: number
   /** The newest row of each metric, as many as are shown. */
   metrics: MetricStatus[]
@@ -500,6 +501,8 @@ export interface Endpoint {
   wide?: { port: number; addresses: string[]; secretFile: string }
   /** It began to listen for other nodes because a job joined from one. */
   widened?: true
+  /** It has taken over from the aggregator of a lost node. */
+  adopted?: true
   /** Of one pod that found no other. */
   apart?: true
 }

@@ -21,7 +21,18 @@ export function stageOf(state: State): Pick<RunStatus, 'stage'> {
   if (last === undefined) return {}
   const labels = [...new Set(ranks.map(({ label }) => label))]
   const launch = ranks.map(({ member }) => member).filter((one) => one.launch === last.member.launch)
-  return { stage: { of: last.of, labels, ...(isOutlived(state, launch) && { outlived: true }) } }
+  const hasProject = state.roster.recent.flatMap((one) => {
+    const open = one.launch === last.member.launch ? (one.unpack().open as Bodies['open'] | null) : null
+    return open === null || open.source === 'child' ? [] : open.project !== undefined
+  })
+  return {
+    stage: {
+      of: last.of,
+      labels,
+      ...(isOutlived(state, launch) && { outlived: true }),
+      ...(new Set(hasProject).size > 1 && { leavesProject: true }),
+    },
+  }
 }
 
 function isOutlived({ events }: State, launch: readonly Member[]): boolean {

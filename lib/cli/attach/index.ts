@@ -82,7 +82,8 @@ async function attachTo(caller: Caller, opened: Opened | null, bucket: InBucket 
         meeting: sha256(`guest\0${meeting}\0${found.run}\0${caller.role}`).slice(0, 32),
       }),
       ...(stagesSince !== undefined && { stagesSince }),
-      ...(provisional && { provisional }),
+      // A run that another node of this job has just created will get whatever project the script names.
+      ...(provisional && resumed && { provisional }),
     }
     if (isOwn) return { ...answer, resumed: resumed || opened.attached?.resumed === true }
     if (opened === null) return { ...answer, resumed }
@@ -150,7 +151,8 @@ async function choose(caller: Caller, opened: Opened | null, bucket: InBucket | 
   await bucket?.fetchByKey(key, opened?.run ?? null)
   const keyed = findByKey(caller, opened?.run ?? null)
   if (caller.isSupervisor && caller.project === null && keyed.size > 0) return guess(caller, keyed)
-  const found = keyed.get(projectOf(caller)) ?? null
+  const [left, another] = [...keyed.values()].filter((one) => leavesProject(one, caller))
+  const found = keyed.get(projectOf(caller)) ?? (another ? null : (left ?? null))
   if (found !== null || caller.isRemote) return { found }
   if (resume === 'must') throw missing(caller)
   const claim = async (run: string): Promise<void> => bucket?.claim(key, run)
@@ -158,12 +160,18 @@ async function choose(caller: Caller, opened: Opened | null, bucket: InBucket | 
 }
 
 /** Whether the script asks for the run that its supervisor has chosen. */
-function isConfirmed({ attached }: Opened, caller: Caller): boolean {
+function isConfirmed(opened: Opened, caller: Caller): boolean {
+  const { attached } = opened
   if (attached === null) return false
   if (caller.key !== null && caller.key !== attached.key && caller.resume !== null) return false
   const { provisional } = attached
-  return provisional === undefined || (provisional.project ?? caller.defaultProject) === projectOf(caller)
+  if (provisional === undefined || leavesProject(opened, caller)) return true
+  return (provisional.project ?? caller.defaultProject) === projectOf(caller)
 }
+
+/** The caller leaves it to rank 0 to name the project, as the earlier ranks of that run did. */
+const leavesProject = (found: FoundRun, { project, seat, isSupervisor }: Caller): boolean =>
+  project === null && seat !== '0' && !isSupervisor && look(found).status?.stage?.leavesProject === true
 
 /** Whether the script asks for it by a key that an earlier launch has passed, or by its ID. */
 function isKnownAs(opened: Opened, caller: Caller): boolean {
@@ -186,7 +194,13 @@ function guess(caller: Caller, keyed: ReadonlyMap<string, FoundRun>): Choice {
     isNamed && (resume === 'never' || closedPath(found) !== undefined || isTakenByOther(found, caller))
   return {
     found: keyed.size > 1 || isUnsafe ? null : found,
-    provisional: { resume, name, 'on-collision': onCollision, project: isNamed ? project : null },
+    provisional: {
+      resume,
+      name,
+      'on-collision': onCollision,
+      project: isNamed ? project : null,
+      leavesProject: look(found).status?.stage?.leavesProject,
+    },
   }
 }
 

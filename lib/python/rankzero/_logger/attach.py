@@ -112,8 +112,10 @@ def _from_supervisor(request: Request) -> Optional[Dict[str, Any]]:
     told = _object_of(request.env.get("RANKZERO_ATTACHED", ""))
     if told is None or (told.get("role") or DEFAULT_ROLE) != request.identity.role:
         return None
-    provisional = told.get("provisional")
-    if provisional and (told.get("run") is None or provisional.get("project") != request.settings.project):
+    provisional, project = told.get("provisional") or {}, request.settings.project
+    if project is None and provisional.get("leavesProject") and request.identity.rank > 0:
+        project = provisional["project"]
+    if provisional and (told.get("run") is None or provisional.get("project") != project):
         return None
     if request.mode is not None and request.settings.key not in (None, told.get("key")):
         return None
