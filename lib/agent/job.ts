@@ -7,9 +7,11 @@
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { jobRunsPath, readJobRuns, releaseJobLog } from '../journal/job-runs.ts'
+import { jobRunsPath, readJobLog, readJobRuns, releaseJobLog, type NodeLine } from '../journal/job-runs.ts'
 import { shmDir } from '../journal/index.ts'
+import { logPublisher } from '../journal/node-logs.ts'
 import { elect, type Election } from '../lock/index.ts'
+import { peerMeeting } from '../rank/index.ts'
 import { Arrivals } from './arrivals.ts'
 import { ENDED_RUNS_AT_ONCE } from './limits.ts'
 import { Notes } from './notes.ts'
@@ -26,9 +28,11 @@ export class JobAgent {
   readonly #arrivals: Arrivals
   readonly #shifts = new Map<string, Shift>()
   readonly #over: Promise<void>
+  readonly #publishLog: () => void
   #done: () => void = () => {}
   #fail: (error: unknown) => void = () => {}
   #told = false
+  #hasPeerShift = false
   /** When a run was last delivered. */
   #progressAt = -Infinity
 
@@ -39,6 +43,8 @@ export class JobAgent {
     this.#now = now
     const directories = [shmDir(env), ...pendingOf(options)]
     this.#arrivals = new Arrivals({ directories, job: meeting, now })
+    const steps = env['RANKZERO_STEPS'] ?? ''
+    this.#publishLog = steps.startsWith('/') ? logPublisher(this.#begun, steps) : () => {}
     this.#over = new Promise((resolve, reject) => {
       this.#done = resolve
       this.#fail = reject
@@ -91,7 +97,7 @@ export class JobAgent {
   #spooled(): string[] {
     const { meeting } = this.#options
     const begun = new Set(readJobRuns(this.#begun).map((one) => one.meeting))
-    return [...begun].filter((one) => one !== '' && one !== meeting
+    return [...begun, peerMeeting(meeting)].filter((one) => one !== '' && one !== meeting
       && pendingOf(this.#options).some((pending) => existsSync(join(pending, one))))
   }
 
@@ -113,7 +119,12 @@ export class JobAgent {
     if (this.#told || this.#shifts.has(meeting)) return
     const { lockDir, node } = this.#options
     const isOurs = meeting === this.#options.meeting
-    const office = isOurs ? null : elect(lockDir, agentLockName(meeting, node))
+    // Beside the head's agent, that of a peer delivers to the same later runs.
+    const isBeside = !isOurs && this.#hasPeerShift
+      && readJobLog<NodeLine>(this.#begun).some((line) => 'run' in line && line.isSameHost)
+    this.#hasPeerShift ||= meeting === peerMeeting(this.#options.meeting)
+    const name = agentLockName(meeting, isBeside ? this.#options.meeting : node)
+    const office = isOurs ? null : elect(lockDir, name)
     if (isOurs || office !== null) this.#start(meeting, office)
   }
 
@@ -123,7 +134,7 @@ export class JobAgent {
     const shift = new Shift(options, this.#arrivals, this.#now, {
       id: this.#options.meeting,
       isLogging: () => [...this.#shifts.values()].some((one) => one.isLogging),
-      progressAt: () => this.#progressAt,
+      progressAt: () => this.#progressAt, publishLog: this.#publishLog,
     }, notes)
     this.#shifts.set(meeting, shift)
     shift.work().finally(() => {

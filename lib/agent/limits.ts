@@ -150,3 +150,5 @@ export const [FILE_PIECE_BYTES, FILES_AT_ONCE] = [128 * 1024, 8]
 export const FILE_RESEND_MS = 2000
 /** Files in one order to the uploading subprocess, and names in one message. */
 export const [UPLOADS_AT_ONCE, FILE_NAMES_SHOWN] = [192, 5]
+/** A node warns after this long (ms) without its head: longer than a failover takes. */
+export const HEAD_WARNING_MS = 30_000

@@ -16,7 +16,10 @@ import { markApart, pendingDirs, shmDir, type JournalReader } from '../journal/i
 import { postNotice } from '../journal/notices.ts'
 import { fileNoticesPath, UploadReport, uploadsPath } from '../journal/uploads.ts'
 import { Courier } from './files/courier.ts'
-import { BEAT_INTERVAL_MS, DRAIN_BUSY_MS, SCAN_INTERVAL_MS, FILE_NAMES_SHOWN } from './limits.ts'
+import {
+  BEAT_INTERVAL_MS, DRAIN_BUSY_MS, HEAD_WARNING_MS, SCAN_INTERVAL_MS, FILE_NAMES_SHOWN,
+} from './limits.ts'
+import { meetingOfRun, peerMeeting } from '../rank/index.ts'
 import type { InstanceId, Origin } from '../record/index.ts'
 import type { Welcome } from '../wire/index.ts'
 import { Adopter } from './failover/adopt.ts'
@@ -35,6 +38,9 @@ import { Seeker } from './discovery/seek.ts'
 import { Spool } from './spool/spool.ts'
 import { SystemMetrics } from './system/system.ts'
 import { Uplink } from './uplink/uplink.ts'
+
+const UNREACHABLE = 'cannot reach the head node, so this node keeps its data and continues to try. Check '
+  + 'that the job has started there, and that both nodes share the runs directory or RANKZERO_SECRET_FILE'
 
 /** Of which run an aggregator is wanted. */
 export interface RunStart {
@@ -92,6 +98,8 @@ interface OtherRuns {
   isLogging: () => boolean
   /** They share an aggregator process, so one that waits for it is not stuck while others complete. */
   progressAt: () => number
+  /** Lets later Slurm steps know what has run here. */
+  publishLog: () => void
 }
 
 export class Shift {
@@ -116,6 +124,9 @@ export class Shift {
   deliveredAt = -Infinity
   /** Known under a supervisor, else from the head that welcomed us last. */
   #run: string | null
+  /** The aggregator's rendezvous ID. A peer has another, and learns this one from the ID of the run. */
+  #headMeeting: string
+  #connectedAt: number
   #runDir = ''
   #lookAt = -Infinity
   #beatAt = -Infinity
@@ -125,6 +136,7 @@ export class Shift {
   #termAt: number | null = null
   #isCommandOver = false
   #isSupervised = false
+  readonly #isPeer: boolean
   readonly #warned = new Set<string>()
   /** Begins the next round at once. */
   #wake = (): void => {}
@@ -137,12 +149,15 @@ export class Shift {
     this.#options = options
     this.#now = now
     this.#job = job
+    this.#isPeer = meeting === peerMeeting(job.id)
     this.#run = run
-    this.#progressAt = now()
+    this.#progressAt = this.#connectedAt = now()
+    this.#headMeeting = meeting
+    const head = (): string => this.#headMeeting
     this.#arrivals = arrivals
     this.#spool = new Spool({ directories: pendingOf(options), meeting, capBytes: spoolCap, notes })
     const owners = (): Origin[] => this.#owned().map(({ origin }) => origin)
-    const probes = new Probes({ shm: shmDir(env), meeting, node, notes, owners })
+    const probes = new Probes({ shm: shmDir(env), meeting, head, node, notes, owners })
     this.#system = new SystemMetrics({
       meeting, dir, node, env, intervalMs: systemMetricsMs, notes, spool: this.#spool,
       gpuUsers: () => probes.gpuUsers(),
@@ -157,11 +172,11 @@ export class Shift {
       report: new UploadReport(uploads, `agent-${meeting}`, options.hasExitTimeout !== true),
     })
     this.#artifacts = new Artifacts({ dir, node, notes, storer, courier })
-    this.#seeker = new Seeker({ meeting, dir, lockDir, node, secretFile, notes })
+    this.#seeker = new Seeker({ get meeting() { return head() }, dir, lockDir, node, secretFile, notes })
     const seeker = this.#seeker
     this.#uplink = new Uplink({
-      meeting, get run() { return seeker.joins ?? run }, seeker, feeds, notes, probes, courier,
-      welcomed: (body) => this.#welcomed(body),
+      get meeting() { return head() }, get run() { return seeker.joins ?? run }, seeker, feeds, notes, probes,
+      courier, welcomed: (body) => this.#welcomed(body),
       done: (feed) => this.#remove(feed),
       freed: () => this.#drain.resume(this.#now()),
     })
@@ -169,11 +184,11 @@ export class Shift {
       feeds, uplink: this.#uplink, seeker: this.#seeker, exitTimeoutMs: options.exitTimeoutMs,
       isJobLogging: job.isLogging, isUploading: () => courier.isBusy, uploads,
     })
-    const adopter = new Adopter({ meeting, dir, node })
+    const adopter = new Adopter({ get meeting() { return head() }, dir, node })
     const start = (how: HeadStart): void => {
       const begunAt = least(this.#owned().map(({ origin }) => origin.startedAt))
       const worker = this.#owned().find(({ origin }) => origin.role === 'worker')?.origin.pid
-      options.startHead({ ...how, meeting, dir, begunAt, supervised: arrivals.supervised, worker })
+      options.startHead({ ...how, meeting: head(), dir, begunAt, supervised: arrivals.supervised, worker })
     }
     this.#head = new HeadKeeper(
       this.#uplink, this.#seeker, adopter, notes, options.exitTimeoutMs, start)
@@ -292,6 +307,7 @@ export class Shift {
     this.#lookAt = now
     this.#takeIn()
     for (const feed of this.#feeds.values()) this.#checkDeath(feed, now)
+    this.#job.publishLog()
     this.#seeker.run = this.#owned().findLast(({ origin }) => origin.run !== null)?.origin.run ?? null
     this.#uplink.seek(now)
     this.#uplink.tick(now)
@@ -300,7 +316,11 @@ export class Shift {
       core.stateOf(feed.instance) !== 'refused' && !this.#isOfOtherRun(feed))
     // What a run has taken in part is that run's to the end, also when its head has left meanwhile.
     const run = wanted.find(({ origin }) => origin.run !== null)?.origin.run ?? null
-    this.#head.look(now, this.#termAt === null ? wanted : [], run)
+    const isGuest = this.#isPeer && this.#headMeeting !== this.#job.id
+    this.#head.look(now, this.#termAt === null ? wanted : [], run, isGuest)
+    this.#connectedAt = core.live ? now : Math.max(this.#connectedAt, this.#seeker.replayAt)
+    if (!wanted.some(({ origin }) => origin.guest && !origin.pod)) this.#connectedAt = now
+    if (now - this.#connectedAt >= HEAD_WARNING_MS) this.#warn(UNREACHABLE)
   }
 
   #answerExits(now: number): void {
@@ -308,6 +328,7 @@ export class Shift {
       // Who else lives here decides whether a trainer waits, so the last scan is not recent enough.
       this.#takeIn()
       for (const feed of this.#feeds.values()) this.#checkDeath(feed, now)
+      this.#job.publishLog()
     }
     this.#exits.tick(now, this.#runDir)
   }
@@ -336,6 +357,8 @@ export class Shift {
     const feed = new Feed(named, reader, this.#spool.shelf(named), now, origin.node !== this.#options.node)
     this.#feeds.set(feed.instance, feed)
     this.#isSupervised ||= origin.role === 'supervisor'
+    const isNews = origin.role === 'supervisor' || this.#headMeeting === origin.meeting
+    if (this.#isPeer && run !== null && isNews) this.#headMeeting = meetingOfRun(run, process.getuid?.() ?? 0)
     this.#deaths.watch(origin)
     this.#head.seen(origin)
     this.#system.seen(origin, now)

@@ -21,6 +21,7 @@ import { Wake } from './core-wake.ts'
 import type { Ears } from './listen.ts'
 import type { Served } from './open.ts'
 import type { AggregatorOptions } from './options.ts'
+import { PeerOffers } from './peers.ts'
 import { withServices, type ServedRun } from './services.ts'
 import { beginTerm, claimRun, openForWriting, replayRun } from './start.ts'
 
@@ -39,7 +40,7 @@ export async function serveRun(options: AggregatorOptions, won: Served): Promise
     run.parts.forking?.start(options.fork ?? null)
     const ears = await listenFor(run)
     acquired = { ...run, ears }
-    run.parts.add(deniedConnections(run, ears), joinRequests(run, ears))
+    run.parts.add(deniedConnections(run, ears), joinRequests(run, ears), new PeerOffers(run, ears))
     await run.session.start()
     announce(run, ears)
     await run.parts.start()
@@ -140,7 +141,7 @@ class Aggregator {
   #finishIfDue(now: number, silentBefore: number): void {
     const { end, intake, parts, life } = this.#run
     const agents = { helloAt: intake.agents.helloAt, deserted: this.#ears.isDeserted }
-    if (!end.isDue(now, silentBefore, agents)) return
+    if (!end.isDue(now, silentBefore, agents) || parts.delaysEnd(now)) return
     parts.beforeDrain()
     if (!life.isFenced) void finishRun(this.#run).then((status) => life.stop(status))
   }

@@ -46,7 +46,7 @@ export function announce(served: ServedRun, ears: Ears): void {
   })
 }
 
-function publish(served: ServedRun, ears: Ears, isWidened: boolean): void {
+export function publish(served: ServedRun, ears: Ears, isWidened: boolean): Endpoint {
   const { options, won, session, fence, ledger, backends, latest, openedAt, life } = served
   const [{ run, dir, meeting, apart }, wide, { pid }] = [won, ears.wide(), process]
   const endpoint: Endpoint = {
@@ -65,11 +65,13 @@ function publish(served: ServedRun, ears: Ears, isWidened: boolean): void {
     state: session.state,
     ...(wide !== null && { wide }),
     ...(apart && { apart }),
+    ...(options.adopt && { adopted: true }),
     ...(isWidened && { widened: true }),
   }
   for (const backend of backends) backend.announce(endpoint, latest === 0 ? Infinity : openedAt - latest)
   writeMeeting(options.lockDir, endpoint)
   if (wide !== null && served.wide) showToOthers(options.parent, endpoint, life.log)
+  return endpoint
 }
 
 /** Other jobs and `attach` leave their requests as files, because they may have no way to connect. */

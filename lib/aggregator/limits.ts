@@ -86,3 +86,7 @@ export const UPLOADS_NAMED_MAX = 8
 export const PICTURE_FRESH_MS = 4 * HEALTH_INTERVAL_MS
 /** A printed warning cannot be withdrawn, so a slower rank gets this long to report a loaded state (ms). */
 export const REPLACEMENT_NOTICE_AFTER_MS = 30_000
+/** Undeclared nodes get this long (ms) to ask for the run of a short launch. It is half the exit timeout. */
+export const PEERS_AFTER_START_MS = 5000
+/** … and this long (ms) after any launch, since their ranks may have called `init()` just before its end. */
+export const PEERS_AFTER_END_MS = 2000

@@ -25,6 +25,8 @@ export interface Part {
   diskFull?(): void
   /** The process is about to exit, although the run goes on. */
   flush?(): Promise<void>
+  /** All known processes have ended. True if the part expects more. */
+  delaysEnd?(now: number): boolean
   /** The run is about to end, unless a part leaves it to a successor now. */
   beforeDrain?(): void
   /** All rows are closed. What the part commits now is in the final status. */

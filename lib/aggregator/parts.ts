@@ -100,6 +100,10 @@ export class Parts {
     for (const part of this.#all) await part.flush?.()
   }
 
+  delaysEnd(now: number): boolean {
+    return this.#all.some((part) => part.delaysEnd?.(now))
+  }
+
   beforeDrain(): void {
     for (const part of this.#all) part.beforeDrain?.()
   }

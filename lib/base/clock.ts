@@ -115,7 +115,7 @@ export function sleep(ms: number, unref = false): Promise<void> {
 
 const cell = new Int32Array(new SharedArrayBuffer(4))
 
-/** Blocks the thread for `ms`. Only for exit hooks, where no event loop runs any more. */
+/** Blocks the thread for `ms`. Only for exit hooks and `init()`, which cannot await. */
 export function sleepSync(ms: number): void {
   Atomics.wait(cell, 0, 0, ms)
 }

@@ -183,7 +183,7 @@ export async function answered(path: string): Promise<unknown> {
 export const answersSync = (path: string, ms: number = DISK_ANSWER_MS): boolean =>
   askSync(touching(path), ms) !== null
 
-function askSync(argv: readonly string[], ms: number): Answer | null {
+export function askSync(argv: readonly string[], ms: number): Answer | null {
   const all = ['-c', PROGRAM_LEFT, 'rankzero', ...argv]
   const { error, status, stdout, stderr } = spawnSync('/bin/sh', all, {
     stdio: ['ignore', 'pipe', 'pipe'], cwd: '/', encoding: 'utf8', timeout: ms, killSignal: 'SIGKILL',

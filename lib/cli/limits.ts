@@ -66,3 +66,7 @@ export const REMOVE_LOCK_MS = 5000
 export const STATE_STEP_MS = 5_000
 /** A job that resumes a run waits this long (ms) for an unavailable bucket. */
 export const ATTACH_BUCKET_MS = 60_000
+/** A Slurm step waits this long (ms) for other nodes to report their launches: three scans of an agent. */
+export const STEP_REPORTS_MS = 750
+/** The first node of a step has this long (ms) to decide, before the others try. */
+export const STEP_DECIDER_MS = 3000

@@ -10,11 +10,14 @@ import { refuseBucketMount } from '../base/bucket-mounts.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { say } from '../base/terminal.ts'
 import { RESUME_MODES } from '../launch/attach.ts'
+import type { Declared } from '../launch/core-part.ts'
+import { DECLARE_NODES, wholeOption } from '../launch/declared.ts'
 import { runDisabled } from '../launch/disabled.ts'
 import { supervise, type SuperviseOptions } from '../launch/index.ts'
 import { EXIT_TIMEOUT_MS } from '../base/limits.ts'
 import { CONSOLE_HOLD_MS, CONSOLE_STALL_MS } from '../launch/limits.ts'
 import { lockDirsOf } from '../lock/meeting.ts'
+import { parseHost } from '../rank/index.ts'
 import { ownCli } from '../daemon/spawn.ts'
 // Not the room's door: that one loads zeromq, which the supervisor has no use for.
 import { readKeys } from '../transport/secret.ts'
@@ -39,7 +42,8 @@ the first failure and any pending data.
 Launchers:
   Put rankzero run in front of the launcher: on each node for torchrun, once for srun, mpirun or
   horovodrun. It also works inside a launcher (srun rankzero run -- python train.py); the supervisors
-  of one job share one run.
+  of one job share one run. With --key, if each node runs a script or accelerate launch, also pass
+  --nodes, --node-rank and --head.
 
 Output with --nproc:
   A line that several ranks print within ${CONSOLE_HOLD_MS} ms is shown once, as "ranks 0–7: …". The full
@@ -141,7 +145,7 @@ export function superviseOptions(
   // Unless output is raw, the supervisor records it from pipes. Only the ledger reaches a bucket in time.
   const capture = variableText('capture', get('capture') && (output === 'raw' || isBucketDir(get('dir'))))
   return {
-    command: words, nproc, console: output, cli,
+    command: words, nproc, declared: declaredOf(sources), console: output, cli,
     env: { ...env, ...handedOn(sources), ...forkVariables(sources), RANKZERO_CAPTURE: capture },
     // COMMAND needs none: the aggregator delivers, and horovodrun shows its environment to all of the node.
     secrets: keyVariables(sources),
@@ -153,6 +157,25 @@ export function superviseOptions(
     exitTimeoutMs: get('exitTimeoutMs'), overflowCap: get('overflowCap'), passKeys: get('passKeys'),
     pythonPath: get('pythonPath'), take: get('take'), diagnosis: get('diagnosis'),
   }
+}
+
+/** Null for one node. A nested command may inherit the variables, so only flags contradict other options. */
+function declaredOf(sources: Sources): Declared | null {
+  const get = <N extends SettingName>(name: N): Settings[N] => findSetting(name, sources).value
+  const [nodes, nodeRank, head] = [get('nodes'), get('nodeRank'), get('head')]
+  const isFlag = (sources.flags?.nodes ?? sources.flags?.nodeRank) !== undefined
+  if (!isFlag && (nodes === null || sources.env['RANKZERO_SUPERVISOR'])) return null
+  if (get('nproc') !== null) {
+    throw new RankzeroError('USAGE', '--nodes cannot be used with --nproc, which starts a job on one node',
+      'remove --nproc, and start the ranks of each node with a launcher such as torchrun')
+  }
+  if (nodes === 1 && !nodeRank) return null
+  if (nodes === null || nodeRank === null || head === null) {
+    throw new RankzeroError('USAGE', '--nodes, --node-rank and --head are needed together', DECLARE_NODES)
+  }
+  wholeOption('--node-rank', nodeRank, 0, wholeOption('--nodes', nodes, 1) - 1)
+  const labels = [get('key'), get('project'), get('role')]
+  return { nodes, nodeRank, host: parseHost(head)?.host ?? head, labels }
 }
 
 /** What COMMAND, and whatever starts there, is to know of flags and files: as variables. */

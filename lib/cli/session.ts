@@ -4,18 +4,19 @@ import { refuseBucketMount } from '../base/bucket-mounts.ts'
 import { messageOf, RankzeroError } from '../base/errors.ts'
 import { fileNameOf, findSetting, isKey, settingOf, variableText, type Sources } from '../config/find.ts'
 import { SETTING_NAMES, type SettingName } from '../config/settings.ts'
-import type { Part } from '../launch/core-part.ts'
+import { declaredPart, type Part } from '../launch/core-part.ts'
+import { wholeOption } from '../launch/declared.ts'
 import { disabledEnv } from '../launch/disabled.ts'
 import { supervise } from '../launch/index.ts'
 import type { Supervision } from '../launch/job.ts'
-import { serveLauncher, sizesOf, wholeOption, type Launcher } from '../launch/launcher-workers.ts'
+import { serveLauncher, sizesOf, type Launcher } from '../launch/launcher-workers.ts'
 import {
   NOT_OF_SESSIONS,
   type OpenRequest,
   type Request,
   type SessionResult,
 } from '../launch/session-types.ts'
-import { meetingAt, parseHost } from '../rank/index.ts'
+import { parseHost } from '../rank/index.ts'
 import { nearest } from '../record/nearest.ts'
 import { withoutSecrets } from '../record/secrets.ts'
 import { mustAnswer, placesOf } from './answers.ts'
@@ -141,7 +142,6 @@ function partOf(nodes: number, nodeRank: number, sources: Sources): { part: Part
     )
   }
   const host = parseHost(address)?.host ?? address
-  const meeting = meetingAt('key', 'session', [host, key, ...more].join('\0'), process.getuid?.() ?? 0)
-  const head = nodeRank === 0 ? 'here' : { host }
-  return { part: { kind: 'join', meeting, head, wide: true, reusable: true, supervisors: nodes }, head: host }
+  const declared = { nodes, nodeRank, host, labels: [key, ...more] }
+  return { part: declaredPart(declared, process.getuid?.() ?? 0), head: host }
 }

@@ -105,6 +105,7 @@ export const rules = kind<string[]>({
 })
 export const count = kind<number>({ type: 'count', form: 'number', read: readCount })
 export const step = kind<number>({ type: 'step', form: 'step number', read: readStep })
+export const whole = kind<number>({ type: 'step', form: 'whole number', read: readStep })
 export const flag = kind<boolean>({
   type: 'flag', form: 'yes or no', read: readFlag, show: (value) => value ? 'yes' : 'no',
 })

@@ -13,7 +13,7 @@ import {
 import { SYSTEM_INTERVAL_MS } from './limits.ts'
 import {
   bytes, choice, count, digest, flag, host, interval, key, names, notes, path, publicKey, rules, run, runsDir,
-  seconds, step, servers, text, url, type Setting,
+  seconds, step, servers, text, url, whole, type Setting,
 } from './kinds.ts'
 import { OF_TRACKERS, TRACKERS } from './settings-trackers.ts'
 
@@ -122,6 +122,14 @@ const OF_COMMAND = {
 }
 
 const OF_NODES = {
+  nodes: whole({
+    flag: '--nodes <N>', env: ['RANKZERO_NODES'], initial: null, shown: 'detected from the launcher',
+    help: 'declare that N nodes each run this job under rankzero run; requires --node-rank and --head',
+  }),
+  nodeRank: whole({
+    flag: '--node-rank <I>', env: ['RANKZERO_NODE_RANK'], initial: null,
+    help: 'with --nodes, set the number of this node; node 0 is the head node',
+  }),
   head: host({
     flag: '--head <HOST>', env: ['RANKZERO_HEAD'], initial: null, shown: 'discovered automatically',
     handOn: ['flag', 'file'],

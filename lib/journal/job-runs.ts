@@ -15,12 +15,23 @@ import { whyNotOurs } from '../base/files.ts'
 import { isInMemory, shmDir } from './index.ts'
 import { JOB_LOG_KEPT_MS, JOB_RUNS_BYTES_MAX } from './limits.ts'
 import { isRunning, removeFile } from './process.ts'
-import type { JobEvent, JobRun, RunClaim } from '../rank/index.ts'
+import type { JobEvent, JobRun, NodeClaim, RunClaim } from '../rank/index.ts'
 
 /** `start` is the `procStart` of `pid`, and `launch` is as in `JobRun`. */
 export type LoggedClaim =
   Extract<JobEvent, RunClaim> & { pid: number; start: number; thread: number; launch: string }
-export type JobLine = LoggedClaim | JobRun | { trained: string; launch: string }
+export type JobLine =
+  LoggedClaim | JobRun | (Extract<JobEvent, { trained: string } | { decided: string }> & { launch: string })
+
+/** A rank of a launch with undeclared nodes, or the run that its supervisor has found (launch/peers.ts). */
+export type NodeLine =
+  ((NodeClaim & { at: number }) | { run: string; isSameHost: boolean }) & { launch: string }
+export const nodesScope = (mark: string): string => `${mark} nodes`
+
+/** A supervisor that is declared as node 0 (launch/declared.ts). */
+export interface SeatLine { launch: string; pid: number; start: number }
+
+type AnyLine = JobLine | KeyLine | NodeLine | SeatLine
 
 /** What a rank is about to resume (logger/launch-key.ts). `launch` names one run of one launch. */
 export interface KeyLine {
@@ -37,7 +48,7 @@ export function jobRunsPath(env: NodeJS.ProcessEnv, job: string): string {
 }
 
 /** In order; `launch`: of this one only. What cannot be read is nothing. */
-export function readJobLog<Line extends JobLine | KeyLine = JobLine>(path: string, launch?: string): Line[] {
+export function readJobLog<Line extends AnyLine = JobLine>(path: string, launch?: string): Line[] {
   try {
     if (whyNotOurs(dirname(path)) !== null) return []
     return readFileSync(path).toString('utf8', 0, JOB_RUNS_BYTES_MAX).split('\n')
@@ -48,11 +59,19 @@ export function readJobLog<Line extends JobLine | KeyLine = JobLine>(path: strin
   }
 }
 
+export function sizeOfJobLog(path: string): number {
+  try {
+    return statSync(path, { throwIfNoEntry: false })?.size ?? 0
+  } catch {
+    return 0
+  }
+}
+
 export const readJobRuns = (path: string, launch?: string): JobRun[] =>
   readJobLog(path, launch).filter((line) => 'meeting' in line)
 
 /** Never throws: where it cannot be written, nobody reads it. */
-export function addToJobLog(path: string, one: JobLine | KeyLine): void {
+export function addToJobLog(path: string, one: AnyLine): void {
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
     if (whyNotOurs(dirname(path)) !== null) return
@@ -94,7 +113,7 @@ const hasLiveProcess = (path: string): boolean =>
   readJobLog(path).some((one) => 'home' in one && isRunning(one.pid, one.start))
 
 /** A full file system may cut a line short. */
-function parsed<Line extends JobLine | KeyLine>(line: string): Line[] {
+function parsed<Line extends AnyLine>(line: string): Line[] {
   try {
     const one = JSON.parse(line) as Line
     return typeof one.launch === 'string' ? [one] : []

@@ -143,25 +143,27 @@ function hostAndPort(text: string, port: string): [string, string] {
   return match === null ? [text, port] : [match[1] ?? match[2] ?? '', match[3] ?? port]
 }
 
+const ALWAYS_NEEDED = ['RUN', 'MEETING', 'DIR', 'SECRET_FILE', 'HEAD'].map((name) => `RANKZERO_${name}`)
+const NEEDED_IF_SET = ['RANKZERO_ATTACHED', 'RANKZERO_TAKE']
 
 /**
  * One line for the user when COMMAND starts ranks on other hosts without our variables; null when it passes
  * them, or stays on this host. `inAllocation`: a batch system carries the environment.
  */
-export function remoteHint(call: LauncherCall | null, inAllocation: boolean): string | null {
+export function remoteHint(call: LauncherCall | null, inAllocation: boolean, env: Env = {}): string | null {
   if (call === null) return null
+  const names = [...ALWAYS_NEEDED, ...NEEDED_IF_SET.filter((name) => env[name])]
   if (call.name === 'srun' && valuesOf(call.args, ['--export']).some((list) => !/\bALL\b/.test(list))) {
     return 'srun --export without ALL drops PATH and the RANKZERO_* variables; use --export=ALL,NAME=VALUE'
   }
   if (call.name === 'deepspeed' && namesHosts(call.args)) {
-    return 'deepspeed does not pass RANKZERO_* variables to other hosts; add RANKZERO_RUN, RANKZERO_MEETING, '
-      + 'RANKZERO_DIR and RANKZERO_SECRET_FILE as NAME=VALUE to .deepspeed_env'
+    return 'deepspeed does not pass RANKZERO_* variables to other hosts; '
+      + `add ${names.join(', ')} as NAME=VALUE to .deepspeed_env`
   }
   const passes = inAllocation || call.args.some((word) => word.includes('RANKZERO_RUN'))
   if (!MPI.has(call.name) || passes || !namesHosts(call.args)) return null
   return `mpirun passes the environment only to ranks on this host; for other hosts, add: `
-    + ['RANKZERO_RUN', 'RANKZERO_MEETING', 'RANKZERO_DIR', 'RANKZERO_SECRET_FILE', 'PYTHONPATH']
-      .map((name) => `-x ${name}`).join(' ')
+    + [...names, 'PYTHONPATH'].map((name) => `-x ${name}`).join(' ')
 }
 
 /** Whether the launcher may start ranks on other hosts than this one. */

@@ -24,7 +24,26 @@ export interface Joining {
   reusable: boolean
   /** Supervisors that belong to this job, as far as is known: the session waits for them. */
   supervisors: number
+  /** It has declared itself as node 0, which a job has only once. */
+  isNodeZero?: true
 }
+
+export interface Declared {
+  nodes: number
+  nodeRank: number
+  /** Host of node 0. */
+  host: string
+  /** Key, project and role, which tell the jobs of one host apart. */
+  labels: readonly (string | null)[]
+}
+
+export function declaredPart({ nodes, nodeRank, host, labels }: Declared, uid: number): Joining {
+  const meeting = meetingAt('key', 'session', [host, ...labels].join('\0'), uid)
+  const seat = nodeRank === 0 ? { head: 'here', isNodeZero: true } as const : { head: { host } }
+  return { kind: 'join', meeting, ...seat, wide: true, reusable: true, supervisors: nodes }
+}
+
+export const slurmNodes = (env: Env): number => Number(env.SLURM_JOB_NUM_NODES ?? env.SLURM_NNODES ?? 1)
 
 export interface Starting {
   kind: 'new'
@@ -39,13 +58,15 @@ export interface PartFacts {
   identity: Identity
   command: readonly string[]
   nproc: number | null
+  declared?: Declared | null | undefined
   /** A live supervisor of this node is above us. */
   supervised: boolean
 }
 
-export function partOf({ env, facts, identity, command, nproc, supervised }: PartFacts): Part {
+export function partOf({ env, facts, identity, command, nproc, declared, supervised }: PartFacts): Part {
   // Whoever numbers workers himself begins a world of his own.
   if (nproc !== null) return { kind: 'new', wide: false }
+  if (declared && !supervised) return declaredPart(declared, facts.uid)
   const named = Boolean(env.RANKZERO_RUN || env.RANKZERO_MEETING)
   const call = launcherOf(command)
   // RANK alone numbers the node where COMMAND starts the processes of its own.
@@ -54,8 +75,7 @@ export function partOf({ env, facts, identity, command, nproc, supervised }: Par
   // Below another launcher or supervisor, PET_* variables are inherited and say nothing about COMMAND.
   const torch = torchNodesOf(command, env, !tasks && !supervised && identity.source !== 'torchelastic')
   if (!tasks && torch === null && (!named || supervised)) {
-    const nodes = Number(env.SLURM_JOB_NUM_NODES ?? env.SLURM_NNODES ?? 1)
-    return { kind: 'new', wide: nodes > 1 || startsRemote(call) }
+    return { kind: 'new', wide: slurmNodes(env) > 1 || startsRemote(call) }
   }
 
   const above = named && (tasks || !supervised)
@@ -70,6 +90,7 @@ export function partOf({ env, facts, identity, command, nproc, supervised }: Par
     kind: 'join', meeting, wide: !oneNode, reusable: own === null,
     head: headOf({ env, above, rank: tasks ? identity.rank : null, torch }),
     supervisors: Math.max(torch?.nodes ?? 1, tasks ? identity.worldSize : 1),
+    ...!above && (tasks ? identity.rank : torch?.nodeRank) === 0 && { isNodeZero: true },
   }
 }
 

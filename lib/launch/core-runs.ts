@@ -16,6 +16,8 @@ export interface RunOfJob {
   pids: number[]
   /** No other node takes part. */
   isLocal: boolean
+  /** See `JobRun.guest`. */
+  isGuest: boolean
   /** It has finished, in a job of several runs. How that job ends says nothing about it. */
   isSettled: boolean
   over: boolean
@@ -68,7 +70,9 @@ function index(lines: readonly JobRun[]): { runs: Seen[]; reached: Map<string, M
 function awaitsRetry({ first, byPid }: Seen, { isRetriable, hadExited }: RunsFacts): boolean {
   const isDone = ({ pid, exit, failed }: JobRun): boolean =>
     exit === 0 && failed !== true && hadExited?.(pid) === true
-  return first.nth === 0 && isRetriable?.(first.base) === true && ![...byPid.values()].every(isDone)
+  // A rank on another node may have failed.
+  const mayHaveFailed = first.local === false || ![...byPid.values()].every(isDone)
+  return first.nth === 0 && isRetriable?.(first.base) === true && mayHaveFailed
 }
 
 export function runsOf(all: readonly JobRun[], facts: RunsFacts): RunOfJob[] {
@@ -79,7 +83,7 @@ export function runsOf(all: readonly JobRun[], facts: RunsFacts): RunOfJob[] {
     [...byPid.values()].some(({ pid, exit }) => exit == null && facts.isAlive(pid))
   const open = new Set(runs.filter(isOpen))
   return runs.map((run) => {
-    const { meeting, base, nth, world, local = false } = run.first
+    const { meeting, base, nth, world, local = false, guest = false } = run.first
     const [others, ranks] = [[...reached.get(base) ?? []], [...run.byRank.values()]]
     const isNewest = others.every(([, at]) => at <= nth)
     const isComing = others.some(([pid, at]) => at < nth && facts.isAlive(pid))
@@ -91,6 +95,6 @@ export function runsOf(all: readonly JobRun[], facts: RunsFacts): RunOfJob[] {
     const isOneOfSeveral = nth > 0 || base !== facts.job || run.lastAt < lines.length - 1
     const isSettled = isOneOfSeveral && !open.has(run) && ranks.every(({ exit }) => exit === 0)
     const over = (facts.hasFailed === true && isSettled) || (mayEnd && isWhole && !isComing && !open.has(run))
-    return { meeting, pids: [...run.byPid.keys()], isLocal: local, isSettled, over }
+    return { meeting, pids: [...run.byPid.keys()], isLocal: local, isGuest: guest, isSettled, over }
   })
 }

@@ -34,6 +34,8 @@ export interface EventLogOptions {
   jobRole?: string
 }
 
+export type RunLog = Pick<EventLog, 'note' | 'end' | 'beat'>
+
 const SEVERAL_NODES = { worldSize: 2, localWorldSize: 1 }
 
 /** The supervisor's own journal: what it saw goes the road that every rank's values go. */

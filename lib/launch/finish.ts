@@ -82,8 +82,9 @@ export const isUnused = async (status: RunStatus | null): Promise<boolean> =>
   && await jsonAside(unusedPath(status.dir)) !== null
 
 export async function removeUnused({ run, dir }: RunStatus, cli: readonly string[]): Promise<void> {
-  const { resumed } = await jsonAside<Unused>(unusedPath(dir)) ?? {}
-  const why = resumed === undefined ? 'the command logs nothing' : 'the script resumed another run'
+  const { resumed, joined } = await jsonAside<Unused>(unusedPath(dir)) ?? {}
+  const why = joined !== undefined ? `this node joined run ${joined}`
+    : resumed === undefined ? 'the command logs nothing' : 'the script resumed another run'
   const answer = await ask([...cli, 'attach', `--discard=${dir}`], DISK_ANSWER_MS)
   const { kept = 'it could not be checked' } = parseJson<{ kept?: string | null }>(answer?.stdout ?? '') ?? {}
   say(kept === null ? `removed the empty run ${run}, because ${why}`

@@ -11,18 +11,21 @@
  * It does not decide how the run ended (session/core-status.ts) and moves no point.
  */
 import { constants, hostname, networkInterfaces } from 'node:os'
+import { join } from 'node:path'
 import { RankzeroError } from '../base/errors.ts'
+import { resumeDir } from '../lock/resume.ts'
 import { isSupervised, readFacts, withoutEndedRun } from '../logger/facts.ts'
 import { identify } from '../rank/index.ts'
-import { callsLauncher, torchNodesOf } from './core-command.ts'
+import { callsLauncher, launcherOf, startsRemote, torchNodesOf } from './core-command.ts'
 import { attachedVariable, attachJob, commandSignature, type Attached } from './attach.ts'
 import { statusOf } from './core-outcome.ts'
-import { partOf, type Part } from './core-part.ts'
+import { partOf, slurmNodes, type Part } from './core-part.ts'
 import type { DaemonPlace } from './daemons.ts'
+import { claimNodeZero, withNodesAdvice } from './declared.ts'
 import { leftBefore } from './finish.ts'
 import { lookupAside } from '../base/subprocess.ts'
 import { HOST_LOOKUP_MS } from '../agent/limits.ts'
-import { Job, type JobPlace, type SuperviseOptions } from './job.ts'
+import { Job, supervisorMark, type JobPlace, type SuperviseOptions } from './job.ts'
 import { openAs, type Opening } from './open.ts'
 import { say } from '../base/terminal.ts'
 import type { ChildProcess } from 'node:child_process'
@@ -40,7 +43,6 @@ export async function supervise(given: SuperviseOptions): Promise<number> {
   if (missing !== null) throw missing
   const options = { ...given, env: withoutEndedRun(given.env, given.dir, say) }
   const { cli, dir, lockDirs, env } = options
-  const place: DaemonPlace = { cli, dir, lockDirs, env: { ...env, ...options.sessionEnv } }
   const abort = new AbortController()
   let early: Heard | null = null
   let heard = (one: Heard): void => {
@@ -48,12 +50,20 @@ export async function supervise(given: SuperviseOptions): Promise<number> {
     abort.abort()
   }
   let job: Job | undefined
+  let isUndeclared = false
   if (isInitProcess()) reapOrphans()
   const unlisten = listen(options.forwardSignals, env, (one) => heard(one), (signal) => job?.forward(signal))
   // A terminal that went away must not take COMMAND's supervisor with it.
   process.stderr.on('error', () => {})
   try {
     const { part, among } = await placeOf(options)
+    const steps = { RANKZERO_STEPS: among.undeclared ? stepsDirOf(options) : undefined }
+    const place: DaemonPlace = { cli, dir, lockDirs, env: { ...env, ...options.sessionEnv, ...steps } }
+    isUndeclared = Boolean(among.undeclared)
+    if (part.kind === 'join' && part.isNodeZero === true && (options.key ?? options.declared)) {
+      const waits = options.attach?.['on-collision'] === 'wait'
+      await claimNodeZero(place, { meeting: part.meeting, key: options.key, waits }, abort.signal)
+    }
     const attached = await attachJob(part, among, place, options, abort.signal)
     const opening = withAttached(options, part, attached)
     const run = abort.signal.aborted ? null : await openAs(part, place, opening, abort.signal)
@@ -71,9 +81,17 @@ export async function supervise(given: SuperviseOptions): Promise<number> {
     await job.start()
     if (early !== null) job.heard(early)
     return await job.finish()
+  } catch (error) {
+    throw isUndeclared ? withNodesAdvice(error) : error
   } finally {
     unlisten()
   }
+}
+
+/** Where the steps of a script agree on their runs. Nodes that need no secret file share the directory. */
+function stepsDirOf({ env, dir }: SuperviseOptions): string | undefined {
+  if (!(slurmNodes(env) > 1)) return undefined
+  return env['RANKZERO_SECRET_FILE'] ? 'unshared' : join(resumeDir(dir), 'steps', supervisorMark())
 }
 
 /** The options with the run that the job continues, and with what a Slurm requeue needs to find a new one. */
@@ -105,7 +123,7 @@ const withoutOwner = (options: SuperviseOptions): SuperviseOptions =>
 
 /** Where this supervisor stands: alone, the head of several, or a guest. */
 async function placeOf(options: SuperviseOptions): Promise<{ part: Part; among: JobPlace }> {
-  const { env, command, nproc, launcher } = options
+  const { env, command, nproc, launcher, declared, key, attach } = options
   if (launcher !== undefined) {
     const { part, world: sizes } = launcher
     const supervisors = part.kind === 'join' ? part.supervisors : 1
@@ -113,11 +131,15 @@ async function placeOf(options: SuperviseOptions): Promise<{ part: Part; among: 
   }
   const facts = readFacts()
   const identity = identify(env, facts)
-  const part = partOf({ env, facts, identity, command, nproc, supervised: isSupervised(env) })
+  const part = partOf({ env, facts, identity, command, nproc, declared, supervised: isSupervised(env) })
   const again = part.kind === 'new' || !part.reusable
   // What we start ourselves is on this node.
   const alone = { worldSize: 1, localWorldSize: 1 }
-  if (part.kind === 'new') return { part, among: { task: null, supervisors: 1, again, sizes: alone } }
+  if (part.kind === 'new') {
+    const needsDeclaration = key !== null || (attach?.resume ?? 'never') !== 'never'
+    const undeclared = nproc === null && !startsRemote(launcherOf(command)) ? { needsDeclaration } : null
+    return { part, among: { task: null, supervisors: 1, again, sizes: alone, undeclared } }
+  }
   const { head, supervisors } = part
   const here = typeof head === 'object' && await namesThisHost(head.host)
   const isTask = identity.worldSize > 1 && !callsLauncher(command, env)

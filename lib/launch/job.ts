@@ -9,12 +9,12 @@ import { monotonicMs, sleep, wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { jobRunsPath } from '../journal/job-runs.ts'
 import { bootId, procStart } from '../journal/index.ts'
-import { END_POLL_MS } from '../delivery/limits.ts'
-import type { Part } from './core-part.ts'
+import { END_LOOK_MS, END_POLL_MS } from '../delivery/limits.ts'
+import type { Declared, Part } from './core-part.ts'
 import { RUN_NAME_POLL_MS, SRUN_SURE_MS, STOPPED_WAIT_MS, BATCH_ANSWER_MS } from './limits.ts'
 import { unusedPath } from '../lock/resume.ts'
 import { OWN_RUN } from '../logger/pod.ts'
-import { isPodSource } from '../rank/index.ts'
+import { isPodSource, peerMeeting } from '../rank/index.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import { wordsWithoutSecrets } from '../record/secrets.ts'
 import { whyStopped } from './core-batch.ts'
@@ -25,7 +25,7 @@ import {
   commandExit, isFailure, isManaged, isSrunsQuestion, outcomeOf, statusOf, wasSrunsAnswer, type Exit,
 } from './core-outcome.ts'
 import { startAgent, watchDaemons, type DaemonPlace } from './daemons.ts'
-import { EventLog, type Sizes } from './events.ts'
+import { EventLog, type EventLogOptions, type Sizes } from './events.ts'
 import { FindingPrinter } from './findings.ts'
 import { LoadFailures } from './load-failures.ts'
 import {
@@ -33,6 +33,7 @@ import {
 } from './finish.ts'
 import { meetingAside } from './meeting.ts'
 import type { Run } from './open.ts'
+import { Peers } from './peers.ts'
 import { plural, say } from '../base/terminal.ts'
 import { reportReplay } from './replay.ts'
 import { Runs } from './runs.ts'
@@ -53,6 +54,8 @@ export interface SuperviseOptions {
   command: readonly string[]
   /** Null: COMMAND once. */
   nproc: number | null
+  /** From `--nodes`, `--node-rank` and `--head`. */
+  declared?: Declared | null
   /** Parent of the run directories, absolute. */
   dir: string
   /** As in DaemonPlace. */
@@ -114,11 +117,13 @@ export interface JobPlace {
   isResumed?: boolean
   /** Earlier jobs of that run have started further runs. */
   hasStages?: boolean
+  /** COMMAND may start a launch whose other nodes have supervisors too. Null: it cannot. */
+  undeclared?: { needsDeclaration: boolean } | null
   sizes: Sizes
 }
 
 /** `<pid>:<start time>:<boot id>`: RANKZERO_SUPERVISOR, and the launch of all below it. */
-const supervisorMark = (): string => `${process.pid}:${procStart(process.pid)}:${bootId()}`
+export const supervisorMark = (): string => `${process.pid}:${procStart(process.pid)}:${bootId()}`
 
 /** As in _logger/agent.py. */
 const NO_API_KEY = 'withheld-by-rankzero'
@@ -133,6 +138,7 @@ export class Job {
   private readonly place: DaemonPlace
   private readonly among: JobPlace
   private readonly log: EventLog | null
+  private readonly peers: Peers | null
   private readonly runs: Runs
   private readonly findings: FindingPrinter
   private readonly loadFailures = new LoadFailures(supervisorMark())
@@ -164,15 +170,17 @@ export class Job {
     this.named = run.run
     const call = launcherOf(options.command)
     this.launcher = call?.name ?? null
-    const hint = remoteHint(call, IN_ALLOCATION.some((name) => options.env[name] !== undefined))
+    const hint = remoteHint(call, IN_ALLOCATION.some((name) => options.env[name] !== undefined), options.env)
     if (hint !== null) say(hint)
     this.before = before
     this.findings = new FindingPrinter(options.env)
     this.uploads = new Uploads(() => this.findings.shm, run.meeting)
     this.log = this.openLog()
+    this.peers = this.openPeers()
     this.runs = new Runs({
       job: run.meeting, path: jobRunsPath(options.env, run.meeting), dir: options.dir,
-      first: this.log, launch: supervisorMark(), open: (meeting, isLocal) => this.logOf(meeting, isLocal),
+      first: this.peers ?? this.log, launch: supervisorMark(), onLook: () => this.peers?.look(),
+      open: ({ meeting, isLocal, isGuest }) => this.logOf(meeting, isLocal, isGuest ? { guest: true } : {}),
       isResumed: among.isResumed, hasStages: among.hasStages, onWithdrawn: (other) => this.withdrawn(other),
     })
     startAgent(place, run.meeting, run.run)
@@ -207,6 +215,8 @@ export class Job {
       taker: take.length > 0 || (pythonPath && this.options.diagnosis) ? takerDir() : null,
     })
     if ((this.options.attach?.resume ?? 'never') !== 'never') child['RANKZERO_RESUMES'] = meeting
+    child['RANKZERO_UNDECLARED'] = this.peers === null ? undefined : env['SLURM_STEP_ID'] || 'none'
+    child['RANKZERO_STEPS'] = this.place.env['RANKZERO_STEPS']
     // Comet scripts read this variable, although only the aggregator needs its value.
     if (take.includes('comet') && env['COMET_API_KEY']) child['COMET_API_KEY'] ??= NO_API_KEY
     const begin = (): void => {
@@ -260,13 +270,18 @@ export class Job {
     const code = statusOf(outcome, constants.signals)
     try {
       await this.batchAsked
+      await this.settlePeers()
       await this.reportUntaken(code)
       for (const event of this.loadFailures.take(true)) this.runs.note(event)
       this.runs.end({ ...commandExit(exits, this.launcher), ...this.podPatience() }, code)
       const until = monotonicMs() + this.patienceMs()
-      if (this.run.guest) await this.delivered(until)
+      const later = [...this.runs.later.values()].filter(({ isGuest }) => isGuest || this.run.guest)
+      const first = this.run.guest ? this.run.meeting : this.peers?.joined && peerMeeting(this.run.meeting)
+      if (first) await this.delivered([first, ...later.map(({ meeting }) => meeting)], until)
       if (!this.run.guest || this.isApart) await this.ended(exits, until)
       await this.uploads.finish(until)
+      const steps = this.place.env['RANKZERO_STEPS']
+      if (steps?.startsWith('/')) await ask(['rm', '-rf', '--', steps], END_LOOK_MS)
     } catch (error) {
       say(`COMMAND exited, but the run could not be ended: ${messageOf(error)}; finish it with: `
         + `rankzero sync ${this.named ?? '--all'}`)
@@ -278,10 +293,18 @@ export class Job {
     return code
   }
 
+  /** A peer without a head logs to its own run, which must not end before that data has arrived. */
+  private async settlePeers(): Promise<void> {
+    const { peers, options: { env, dir } } = this
+    await peers?.settle(this.patienceMs() / 2)
+    if (peers?.isPeer !== true || peers.joined !== null) return
+    await awaitDelivered({ env, dir, meeting: peerMeeting(this.run.meeting) }, this.before, this.patienceMs())
+  }
+
   /** Otherwise an empty run reads `finished`, while the real tracker has the data. */
   private async reportUntaken(code: number): Promise<void> {
     const { take } = this.options
-    if (take.length === 0 || this.run.guest) return
+    if (take.length === 0 || this.run.guest || this.peers?.isPeer === true) return
     const reason = this.loadFailures.whyNothingTaken(this.runs.hasLogger || code !== 0)
     if (reason === null || await this.mayLogElsewhere()) return
     if (!this.runs.hasLogger && await jsonAside(unusedPath(this.run.dir ?? '')) !== null) return
@@ -304,7 +327,7 @@ export class Job {
   private async ended(exits: readonly Exit[], until: number): Promise<void> {
     const left = (): number => Math.max(0, until - monotonicMs())
     const { run, options: { dir }, signal, failedBefore, uploads: { leftMs } } = this
-    const later = [...this.runs.later.values()]
+    const later = [...this.runs.later.values()].filter(({ isGuest }) => !isGuest)
     const meetings = [run.meeting, ...this.runs.later.keys()]
     const status = await awaitEnd((ms) => this.runDir(ms), left(), meetings, run.joined, leftMs)
     this.status = status?.state === 'ended' ? status.status : null
@@ -361,14 +384,14 @@ export class Job {
     for (const meeting of [this.run.meeting, ...this.runs.later.keys()]) this.findings.look(meeting)
   }
 
-  private async delivered(until: number): Promise<void> {
+  private async delivered(meetings: readonly string[], until: number): Promise<void> {
     const { env, dir } = this.options
-    for (const meeting of [this.run.meeting, ...this.runs.later.keys()]) {
+    for (const meeting of meetings) {
       const patienceMs = Math.max(0, until - monotonicMs())
       const left = await awaitDelivered({ env, dir, meeting }, this.before, patienceMs, this.uploads.leftMs)
       this.learnName()
       this.runs.name()
-      reportLeft(left, this.runs.later.get(meeting)?.run ?? this.named, dir)
+      reportLeft(left, this.runs.later.get(meeting)?.run ?? this.peers?.joined ?? this.named, dir)
     }
   }
 
@@ -434,8 +457,18 @@ export class Job {
     }
   }
 
+  private openPeers(): Peers | null {
+    const { log, place, among: { undeclared }, run: { run, meeting } } = this
+    if (!undeclared || log === null || run === null) return null
+    return new Peers({
+      ...undeclared, place, log, run, path: jobRunsPath(this.options.env, meeting), mark: supervisorMark(),
+      open: (head, rendezvous) => this.logOf(peerMeeting(meeting), rendezvous === null,
+        { run: head, ...rendezvous !== null && { guest: true, rendezvous } }),
+    })
+  }
+
   /** Our journal in a run of this job. @throws RankzeroError JOURNAL when no place takes one. */
-  private logOf(meeting: string, isLocal = false): EventLog {
+  private logOf(meeting: string, isLocal = false, asPeer: Partial<EventLogOptions> = {}): EventLog {
     const { dir, cli, nproc, overflowCap } = this.options
     const { run, meeting: job } = this.run
     // No other node would start the aggregator of a run that only this one knows.
@@ -449,7 +482,7 @@ export class Job {
       env, run: isFirst ? run : null, meeting, job, dir, cli, nproc, overflowCap, guest,
       head: guest ? this.run.head : null, launch: again ? null : supervisorMark(), sizes, rendezvous,
       // On nodes that have no rank in a later run, no supervisor knows of it.
-      supervisors: isFirst ? supervisors : 1,
+      supervisors: isFirst ? supervisors : 1, ...asPeer,
     })
   }
 }

@@ -2,11 +2,11 @@
 import { join } from 'node:path'
 import { monotonicMs, sleep } from '../base/clock.ts'
 import { RankzeroError } from '../base/errors.ts'
-import { WORLD_SIZE_MAX } from '../base/limits.ts'
 import { isRunning, listProcesses, procFile, procStart } from '../base/platform.ts'
 import { jobRunsPath, readJobLog } from '../journal/job-runs.ts'
 import { freePort, workerEnv } from './command.ts'
 import type { Exit } from './core-outcome.ts'
+import { wholeOption } from './declared.ts'
 import type { Supervision } from './job.ts'
 import { HEAD_SESSION_MS, RUN_NAME_POLL_MS } from './limits.ts'
 import type { Attempt, ProcessExit, Request, World } from './session-types.ts'
@@ -28,13 +28,6 @@ export interface Launcher {
 }
 
 type Sizes = Record<keyof World, number>
-
-/** @throws RankzeroError USAGE. */
-export function wholeOption(name: string, value: number, first: number, last = WORLD_SIZE_MAX): number {
-  if (Number.isInteger(value) && value >= first && value <= last) return value
-  const remedy = `pass a whole number from ${first} to ${last}`
-  throw new RankzeroError('USAGE', `${name} is ${JSON.stringify(value)}`, remedy)
-}
 
 /** @throws RankzeroError USAGE. */
 export function sizesOf(given: World, nodes: number, last?: Sizes): Sizes {

@@ -12,7 +12,7 @@ import { JOB_RUNS_LOOK_MS } from './limits.ts'
 import { retriableBases } from '../rank/index.ts'
 import type { SupervisorEvent } from '../record/index.ts'
 import { isDiverted, runsOf, type RunOfJob } from './core-runs.ts'
-import type { EventLog } from './events.ts'
+import type { EventLog, RunLog } from './events.ts'
 import { say } from '../base/terminal.ts'
 
 export interface RunsOptions {
@@ -23,7 +23,7 @@ export interface RunsOptions {
   /** Parent of the run directories. */
   dir: string
   /** Its supervisor has no journal: nothing is said in any run. */
-  first: EventLog | null
+  first: RunLog | null
   /** The first run has the history of earlier jobs. */
   isResumed?: boolean
   /** So may the later ones. */
@@ -33,13 +33,16 @@ export interface RunsOptions {
   /** Called with the run that the script logs to in place of the resumed one. */
   onWithdrawn?: (run: string) => void
   /** @throws RankzeroError JOURNAL when no place takes a journal. */
-  open: (meeting: string, isLocal: boolean) => EventLog
+  open: (run: RunOfJob) => EventLog
+  /** Called at each look, before any run ends. */
+  onLook?: () => void
 }
 
 /** A run after the first, or beside it. */
 export interface LaterRun {
   meeting: string
   log: EventLog
+  isGuest: boolean
   seenAt: number
   /** Run id, once the head has told it. */
   run: string | null
@@ -71,6 +74,7 @@ export class Runs {
     const pids = this.#known.flatMap((run) => this.later.get(run.meeting)?.over === false ? run.pids : [])
     const exited = new Set(pids.filter((pid) => !isAlive(pid)))
     const events = readJobLog(path, launch)
+    this.#options.onLook?.()
     const lines = events.filter((line) => 'meeting' in line)
     const diverted = isDiverted(lines, job)
     if (diverted && this.#options.isResumed === true && !this.#firstOver) {
@@ -83,7 +87,8 @@ export class Runs {
       hadExited: (pid) => exited.has(pid), isRetriable: (base) => this.#retriableIn(events).has(base),
       ageOf: (meeting) => now - (this.later.get(meeting)?.seenAt ?? this.#begunAt),
     })
-    for (const { meeting, over, isLocal } of this.#known) {
+    for (const known of this.#known) {
+      const { meeting, over } = known
       if (meeting === job) {
         if (over && !this.#firstOver) first?.end(0)
         this.#firstOver ||= over
@@ -91,7 +96,7 @@ export class Runs {
       }
       const isStage = this.#options.hasStages === true && !this.later.has(meeting)
       const isResumed = isStage || (diverted && this.later.size === 0)
-      const run = this.later.get(meeting) ?? this.#begin(meeting, now, isLocal)
+      const run = this.later.get(meeting) ?? this.#begin(known, now)
       // How its earlier jobs ended counts only up to this event.
       if (isResumed && this.#started !== null) run?.log.note(...this.#started)
       if (run === null || !over || run.over) continue
@@ -171,17 +176,17 @@ export class Runs {
     return this.#retriable.bases
   }
 
-  #open(): EventLog[] {
+  #open(): RunLog[] {
     const { first } = this.#options
     const later = [...this.later.values()].filter(({ over }) => !over).map(({ log }) => log)
     return first === null || this.#firstOver ? later : [first, ...later]
   }
 
-  #begin(meeting: string, now: number, isLocal: boolean): LaterRun | null {
+  #begin(known: RunOfJob, now: number): LaterRun | null {
     if (this.#options.first === null) return null
     try {
-      const log = this.#options.open(meeting, isLocal)
-      const run = { meeting, log, seenAt: now, run: null, over: false }
+      const [log, { meeting, isGuest }] = [this.#options.open(known), known]
+      const run = { meeting, log, isGuest, seenAt: now, run: null, over: false }
       this.later.set(meeting, run)
       return run
     } catch (error) {

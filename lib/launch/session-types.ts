@@ -5,7 +5,15 @@ import type { SettingName, Settings } from '../config/settings.ts'
 import type { KeyRef } from '../config/values.ts'
 
 /** A launcher starts and signals its workers itself, and `keep` belongs to `artifacts gc`. */
-export const NOT_OF_SESSIONS = ['nproc', 'console', 'onFailure', 'forwardSignals', 'keep'] as const
+export const NOT_OF_SESSIONS = [
+  'nproc',
+  'console',
+  'onFailure',
+  'forwardSignals',
+  'keep',
+  'nodes',
+  'nodeRank',
+] as const
 
 type OptionName<Name extends SettingName> = Name extends (typeof NOT_OF_SESSIONS)[number]
   ? never

@@ -21,6 +21,8 @@ export const unusedPath = (runDir: string): string => join(runDir, 'unused.json'
 export interface Unused {
   /** Absent if the command trains nothing, like `wandb sweep`. */
   resumed?: string
+  /** The run of rank 0, which this node has joined. */
+  joined?: string
   role: string
 }
 

@@ -8,7 +8,7 @@ import { hostname } from 'node:os'
 import { isMainThread } from 'node:worker_threads'
 import {
   ARGUMENT, configDigest, identify, type Identity, isOwnedTuple, isPool, isSeparateFrom, meetingId, namedOf,
-  namesAnother, namesAnotherKey, type Owner, parseOwner, roleOf, SINGLE, TOO_LARGE,
+  namesAnother, namesAnotherKey, type Owner, parseOwner, roleOf, SINGLE, TOO_LARGE, unexplainedConflicts,
 } from '../rank/index.ts'
 import { DEFAULT_ROLE } from '../record/index.ts'
 import { closeEndedRun } from './after-end.ts'
@@ -20,6 +20,7 @@ import { findParent, forkRequest } from './fork.ts'
 import { attachWithLaunch } from './launch-key.ts'
 import { parseMesh } from './mesh.ts'
 import { givenConfig, openChild, openWorker, type Who } from './opening.ts'
+import { withHead } from './peers.ts'
 import { placementNote } from './placement-notes.ts'
 import { plain } from './plain.ts'
 import { resumeRequest } from './resuming.ts'
@@ -97,7 +98,7 @@ function start(options: InitOptions): Run {
     return new SilentRun({ ...identity, node: who.node }, close)
   }
   const { dir } = readSettings({ dir: options.dir }, env, () => {})
-  const me = { ...withMesh(who, options), env: withoutEndedRun(env, dir, say) }
+  const me = { ...withMesh(who, options), env: withHead({ ...who, env: withoutEndedRun(env, dir, say) }) }
   const key = sharedKey(me, options)
   const where = whereTo(me, owner, key)
   if (where.verdict !== 'key') return begin(me, where, options)
@@ -170,7 +171,7 @@ function begin(who: Who, where: Where, options: InitOptions): Run {
       + 'or set MASTER_ADDR and MASTER_PORT for all of them.')
   }
   if (identity.source !== ARGUMENT) tellTooLarge(identity, say)
-  if (identity.rank === 0 && identity.source !== ARGUMENT) tellConflicts(identity, say)
+  if (identity.rank === 0 && identity.source !== ARGUMENT) tellConflicts(who)
   const resume = resumeRequest(options, env, settings, identity.pool === true)
   const fork = forkRequest(options, isFirst(where) ? env : {})
   // Before `attach`, which may create the run.
@@ -197,9 +198,10 @@ function begin(who: Who, where: Where, options: InitOptions): Run {
   return openWorker({ ...who, env }, place, settings, options, { request, found }, close)
 }
 
-function tellConflicts(identity: Identity, say: (line: string) => void): void {
-  if (identity.conflicts.length === 0) return
-  const others = identity.conflicts
+function tellConflicts({ env, identity, say }: Who): void {
+  const conflicts = unexplainedConflicts(env, identity)
+  if (conflicts.length === 0) return
+  const others = conflicts
     .map((claim) => `${claim.variables.join(', ')} (${claim.source}) `
       + `indicate rank ${claim.rank} of ${claim.worldSize}`)
   say(`using rank ${identity.rank} of ${identity.worldSize} from ${identity.source}, `

@@ -65,3 +65,9 @@ export const READ_OWN_POLL_MS = 20
 
 /** Earlier best values of one metric that a process keeps, for `run.summary.best` after a rewind. */
 export const BESTS_KEPT_MAX = 1000
+/** A peer's resumed or later run waits for the head until this long (ms) after the node's first launch. */
+export const HEAD_WAIT_MS = 30_000
+/** A Slurm step waits this long (ms) for its decision: one slow answer of a disk, and the start of Node. */
+export const STEP_WAIT_MS = 10_000
+/** Meanwhile, `init()` reads the job's log this often (ms). */
+export const JOB_LOG_POLL_MS = 50

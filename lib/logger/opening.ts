@@ -8,7 +8,7 @@ import { EXIT_TIMEOUT_MS, OVERFLOW_CAP_BYTES } from '../base/limits.ts'
 import { CHILD_RING_BYTES, RECORD_BYTES_MAX } from '../journal/limits.ts'
 import { AGENT_PATIENCE_MS, BEAT_STALE_MS } from './limits.ts'
 import {
-  formatOwner, headCandidates, isPodSource, type Identity, type Owner,
+  formatOwner, headCandidates, isPodSource, peerMeeting, type Identity, type Owner,
 } from '../rank/index.ts'
 import type { Bodies, Mesh, Origin } from '../record/index.ts'
 import { cliOf } from '../daemon/spawn.ts'
@@ -34,7 +34,6 @@ export interface Who extends Caller {
   mesh?: Mesh | null
   env: NodeJS.ProcessEnv
   node: string
-  say: (line: string) => void
 }
 
 export function openWorker(
@@ -43,11 +42,13 @@ export function openWorker(
 ): WorkerRun {
   const { env, facts, identity, node, named, say } = who
   const { rank, worldSize, localRank, localWorldSize, role, pool } = identity
-  const { job, meeting, nth } = where
+  const { job, nth } = where
+  const isPeer = isFirst(where) && where.root !== ''
+  const meeting = isPeer ? peerMeeting(job) : where.meeting
   const { resumed, lastStep } = found
   const run = found.run ?? (isFirst(where) ? env.RANKZERO_RUN || null : null)
   const cli = findCli(env, say)
-  const isPod = isPodSource(identity.launcher)
+  const isPod = isPodSource(identity.launcher) && where.root === ''
   const origin: Origin = {
     ...originOf(who, settings.dir, cli), meeting, run, rank, worldSize, localRank, localWorldSize,
     ...traces(env, where), ...headCandidates(env, identity), ...isPod ? { pod: true as const } : {},
@@ -71,12 +72,12 @@ export function openWorker(
   const patience = supervised ? BEAT_STALE_MS : localRank > 0 || nth > 0 || hasParent ? AGENT_PATIENCE_MS : 0
   const announces = rank === 0 && where.parent === null && !(pool || env.RANKZERO_MEETING || env.RANKZERO_RUN)
   const keeper = new AgentKeeper(journal, {
-    cli, meeting: job, run: isFirst(where) ? run : null, dir: settings.dir, env,
+    cli, meeting: job, run: meeting === job ? run : null, dir: settings.dir, env,
     firstStartAt: wallMs() + patience, say, announce: announces ? (line) => sayLine(null, line) : undefined,
   })
   const opened = new WorkerRun({
     rank, worldSize, localRank, role, node, dir: settings.dir, run, resumed, lastStep, mesh: who.mesh ?? null,
-    meeting, continuation: found.continuation,
+    meeting: isPeer ? where.root : meeting, continuation: found.continuation,
     open: {
       ...openBody(identity, settings, options, say), ...request, ...found.labels, ...runtime && { runtime },
     },
@@ -150,7 +151,7 @@ function traces(env: NodeJS.ProcessEnv, where: Where): Partial<Origin> {
   const { job, parent, launch } = where
   const { TORCHELASTIC_ERROR_FILE: errorFile, CUDA_VISIBLE_DEVICES: gpus } = env
   return {
-    ...isFirst(where) ? {} : { job }, ...parent ? { parent } : {}, ...launch ? { launch } : {},
+    ...isFirst(where) && !where.root ? {} : { job }, ...parent ? { parent } : {}, ...launch ? { launch } : {},
     ...errorFile ? { errorFile } : {}, ...gpus === undefined ? {} : { gpus },
   }
 }

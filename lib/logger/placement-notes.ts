@@ -6,6 +6,7 @@ type Texts = Partial<Record<Placement['verdict'], string>>
 const NEW_RUN_REASONS: Texts = {
   several: 'the job has had several runs, and it may repeat or skip any of them',
   running: 'another launch of this job is still running',
+  ended: 'the run that it retries has ended, since it had no rank on the node of rankzero run',
   name: "it has another project, name or key than the job's first run",
   config: "its config is not known to equal that of the job's first run",
   script: "it runs another script, and no config ties it to the job's first run alone",

@@ -6,11 +6,12 @@ import { addToJobLog, jobRunsPath, readJobLog, type JobLine, type LoggedClaim } 
 import { isRunning } from '../journal/process.ts'
 import {
   ARGUMENT, commandDigests, describeProgram, identify, isAlone, isSeparateFrom, laterMeeting, launchedBy,
-  meetingId, meetingOfRole, namedOf, partOf, place, programBase, SINGLE, startOf, trialBase, type Env,
-  type Facts, type Identity, type Meeting, type Owner, type Placement, type RunClaim,
+  meetingId, meetingOfRole, namedOf, partOf, peerMeeting, place, programBase, SINGLE, startOf, stepOf,
+  trialBase, type Env, type Facts, type Identity, type Meeting, type Owner, type Placement, type RunClaim,
 } from '../rank/index.ts'
 import { present } from '../base/assert.ts'
 import { isSupervised } from './facts.ts'
+import { awaitDecision, needsDecision, UNDECIDED } from './slurm-step.ts'
 
 const LABELS = {
   project: ['RANKZERO_PROJECT', 'COMET_PROJECT_NAME', 'MLFLOW_EXPERIMENT_NAME'],
@@ -52,6 +53,8 @@ export interface Where extends Omit<Placement, 'followsTraining' | 'labels'> {
   isSide: boolean
   /** As in `Placement`; null: all variables that name a run are inherited. */
   labels: string | null
+  /** On a peer, the head's `job` once that is known, and this node's until then; otherwise empty. */
+  root: string
 }
 
 /** This process, and what its init() was given. */
@@ -65,6 +68,7 @@ export interface Caller {
   config: string
   /** The config is plain JSON. */
   given: { config: unknown; key: unknown; resume: unknown }
+  say: (line: string) => void
 }
 
 /** The job's first run: flags and variables name it. */
@@ -114,7 +118,9 @@ const nameOf = ({ bootId, pidns = 0, pid, procStart: start }: Facts): string =>
 function meetingOf({ env, facts, identity }: Caller, owner: Owner | null, key: string | null): Meeting {
   const isOfOwner = owner !== null && owner.instance !== ''
     && (owner.worldSize === 1 || owner.worldSize === identity.worldSize || isSeparateFrom(owner, identity))
-  if (isOfOwner) return { meeting: owner.meeting, from: 'owner' }
+  if (isOfOwner) {
+    return { meeting: owner.meeting === peerMeeting(owner.job) ? owner.job : owner.meeting, from: 'owner' }
+  }
   const meeting = meetingId(env, facts, identity.pool ? identify(env, facts) : identity)
   return identity.pool || identity.role ? meetingOfRole(meeting, facts, identity, key) : meeting
 }
@@ -123,8 +129,13 @@ const inJob = ({ env, config }: Caller, job: string, home: string): Where => ({
   job, home, base: home, nth: 0, meeting: home, parent: null, alone: false, claim: '', verdict: 'joins',
   launch: isSupervised(env) ? env.RANKZERO_SUPERVISOR ?? null : null, scope: env.RANKZERO_SUPERVISOR ?? '',
   path: jobRunsPath(env, job), source: 'owner', config, isLocal: false, isSide: false, labels: null,
-  isRestart: false, launchId: '', earlier: '',
+  isRestart: false, launchId: '', earlier: '', root: env.RANKZERO_PEER_OF ?? '',
 })
+
+const withMeeting = (where: Where): Where => {
+  const { base, nth, job, root } = where
+  return { ...where, meeting: laterMeeting(base === job && nth > 0 ? root || job : base, nth) }
+}
 
 function apart({ env, identity }: Caller, where: Where, base: string): Where {
   const own = { ...where, base, meeting: base, parent: null }
@@ -134,16 +145,16 @@ function apart({ env, identity }: Caller, where: Where, base: string): Where {
 
 function placed(me: Caller, first: Where): Where {
   const known = me.identity.pool ? undefined : next.get(first.home)
-  if (known !== undefined) return { ...known, config: me.config }
+  if (known !== undefined) return withMeeting({ ...known, config: me.config, root: first.root })
   if (first.path === null) return first
   const claim = claimOf(me, first)
-  const { base, nth, verdict, labels, isRestart, launchId, earlier } = decide(first.path, claim)
+  const { base, nth, verdict, labels, isRestart, launchId, earlier } = decide(me, first.path, claim)
   const isPool = me.identity.pool === true || verdict === 'key'
-  const where = {
+  const where = withMeeting({
     ...base === first.home ? first : { ...apart(me, first, base), labels },
-    nth, meeting: laterMeeting(base, nth), claim: claim.claim, verdict, isRestart, launchId, earlier,
+    nth, claim: claim.claim, verdict, isRestart, launchId, earlier,
     isLocal: claim.nodes === 1 && !isPool && (first.isSide || base !== first.home),
-  }
+  })
   if (!isPool) next.set(where.home, where)
   return where
 }
@@ -165,7 +176,8 @@ function claimOf({ env, facts, identity, named, config, given }: Caller, where: 
     spawner: isMainThread ? 0 : facts.pid, command: commandDigests(commandWords()), named,
     labels: labelsOf(env), config, launch: where.scope, pid: facts.pid, start: facts.procStart,
     thread: threadId, exited: [], program: describeProgram(commandWords(), given.config),
-    resumes: resumesOf(env, given, where),
+    resumes: resumesOf(env, given, where), root: isFirst(where) ? where.root : '',
+    step: role || identity.pool || where.isSide || where.parent ? '' : stepOf(env, identity, start),
   }
 }
 
@@ -177,7 +189,7 @@ function resumesOf(env: Env, { key, resume }: Caller['given'], where: Where): Ru
   return [resume, env.RANKZERO_RESUME].some(isResuming) || env.RANKZERO_RESUMES === where.job ? 'job' : ''
 }
 
-function decide(path: string, claim: LoggedClaim): Placement {
+function decide({ env, say }: Caller, path: string, claim: LoggedClaim): Placement {
   let events = readJobLog(path, claim.launch)
   const mine = { ...claim, exited: newlyExited(events) }
   // A pool may have thousands of members, and none decides anything.
@@ -186,7 +198,10 @@ function decide(path: string, claim: LoggedClaim): Placement {
     events = readJobLog(path, claim.launch)
   }
   const isLogged = events.some((event) => 'home' in event && event.claim === claim.claim)
-  return present(place(isLogged ? events : [...events, mine]).get(claim.claim), 'each claim is placed')
+  const alone = present(place(isLogged ? events : [...events, mine]).get(claim.claim), 'each claim is placed')
+  if (!isLogged || alone.verdict === 'key' || !needsDecision(env, claim, events)) return alone
+  if (!awaitDecision(env, path, claim, alone.launchId) && claim.step !== '0') say(UNDECIDED)
+  return place(readJobLog<JobLine>(path, claim.launch)).get(claim.claim) ?? alone
 }
 
 function newlyExited(events: readonly JobLine[]): string[] {
@@ -223,5 +238,6 @@ export function tellRun(where: Where, identity: Identity, named: string, exit: n
   const following = { nth: nth + 1, meeting: laterMeeting(base, nth + 1), earlier: '' }
   if (exit === null && !pool) next.set(home, { ...where, ...following, verdict: 'joins', labels: null })
   if (path === null || (pool && isFirst(where))) return
-  addToJobLog(path, { claim, base, nth, meeting, rank, world, pid: process.pid, launch, named, exit, local })
+  const [guest, { pid }] = [!local && !['', where.job].includes(where.root), process]
+  addToJobLog(path, { claim, base, nth, meeting, rank, world, pid, launch, named, exit, local, guest })
 }

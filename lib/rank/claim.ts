@@ -1,6 +1,6 @@
 /** What a process tells the others of its node when it first calls `init()`. Pure. */
 import { headCandidates } from './candidates.ts'
-import { isPodSource, jaxCoordinator, LOOPBACK } from './launchers.ts'
+import { isPodSource, isSlurmStep, jaxCoordinator, LOOPBACK } from './launchers.ts'
 import { launcherAbove, launchOf } from './meeting.ts'
 import type { Program } from './program.ts'
 import { sha256 } from './sha256.ts'
@@ -61,6 +61,10 @@ export interface RunClaim extends Start {
   resumes?: 'first' | 'key' | 'job' | ''
   /** Its `command` is the name of a training that Ray starts and restarts. */
   managed?: boolean
+  /** See `stepOf`. */
+  step?: string
+  /** On a peer, the head's `home`. */
+  root?: string
 }
 
 /** A digest of each word, because arguments may hold secrets. */
@@ -91,13 +95,23 @@ export function startOf(env: Env, facts: Facts, identity: Identity, isSupervised
   }
 }
 
+/** The Slurm step that a wrapped script has started, if it has all ranks of the launch; otherwise empty. */
+export function stepOf(env: Env, { worldSize, launcher }: Identity, { nodes, master }: Start): string {
+  if (!env.RANKZERO_STEPS || !isSlurmStep(env) || env.SLURM_STEP_ID === env.RANKZERO_UNDECLARED) return ''
+  const isOnOneNode = nodes === 1 || master.startsWith('127.')
+  // A script may start each node's torchrun as a step, and mpirun has one only for the other nodes.
+  const hasAllNodes = env.SLURM_STEP_NUM_NODES !== '1' && launcher !== 'openmpi'
+  const isWhole = isOnOneNode || hasAllNodes || env.SLURM_STEP_NUM_TASKS === `${worldSize}`
+  return isWhole ? (env.SLURM_STEP_ID ?? '') : ''
+}
+
 function launchIdOf(env: Env, launcher: string): string {
   if (launcher.startsWith('slurm')) return `${env.SLURM_JOB_ID ?? ''}.${env.SLURM_STEP_ID ?? ''}`
   const id = launcher === 'torchelastic' ? env.TORCHELASTIC_RUN_ID : launchOf(launcher, env)
   return id == null || id === 'none' ? '' : id
 }
 
-function masterOf(env: Env): string {
+export function masterOf(env: Env): string {
   const [host, port] = env.MASTER_PORT ? [env.MASTER_ADDR, env.MASTER_PORT] : jaxCoordinator(env)
   if (!host || !port) return ''
   return `${['localhost', '0.0.0.0', '::1'].includes(host) ? '127.0.0.1' : host}:${port}`

@@ -23,8 +23,9 @@ export {
   configDigest, laterMeeting, namedOf, namesAnother, namesAnotherKey, partOf, programBase, trialBase,
   type JobRun,
 } from './job.ts'
-export { commandDigests, startOf, type RunClaim } from './claim.ts'
-export { place, retriableBases, type JobEvent, type Placement } from './placement.ts'
+export { commandDigests, startOf, stepOf, type RunClaim } from './claim.ts'
+export { nodeClaimOf, peerMeeting, type NodeClaim } from './peers.ts'
+export { place, retriableBases, type Decision, type JobEvent, type Placement } from './placement.ts'
 export { describeProgram } from './program.ts'
 export { formatOwner, isOwnedTuple, parseOwner, type Owner } from './owner.ts'
 export { isPool, isRoleName, isSeparateFrom, roleOf } from './role.ts'
@@ -69,6 +70,14 @@ export function identify(env: Env, facts: Facts, explicit: ExplicitRank = {}): I
     .filter((other) => other.rank !== chosen.rank || other.worldSize !== chosen.worldSize)
     .map(({ source, variables, rank, worldSize }) => ({ source, variables, rank, worldSize }))
   return { ...chosen, launcher: launched.source, conflicts, rejected }
+}
+
+/** The conflicts that deserve a warning. In `srun torchrun`, the outer launcher only numbers the nodes. */
+export function unexplainedConflicts(env: Env, identity: Identity): Identity['conflicts'] {
+  const { source, worldSize, localWorldSize, conflicts } = identity
+  if ((source !== 'torchelastic' && source !== TRIPLE) || localWorldSize === null) return conflicts
+  const nodes = optional(env.GROUP_WORLD_SIZE) ?? worldSize / localWorldSize
+  return conflicts.filter((outer) => outer.worldSize !== nodes && outer.worldSize !== 1)
 }
 
 function innermost(tuples: Tuple[]): Tuple | undefined {

@@ -27,6 +27,8 @@ export interface JobRun {
   failed?: boolean
   /** No other node takes part in the run. */
   local?: boolean
+  /** The run belongs to the head of this peer (peers.ts). */
+  guest?: boolean
 }
 
 /** In place of the digest of what was not named. */

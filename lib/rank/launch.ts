@@ -56,6 +56,7 @@ export const hasSameStart = ({ members }: Launch, mine: RunClaim): boolean =>
   members.every(({ claim }) => {
     const isBeside = claim.node !== null && claim.node === mine.node
     if (isBeside && !(agree(claim.launcher, mine.launcher) && claim.restarts === mine.restarts)) return false
+    if (!agree(claim.step ?? '', mine.step ?? '')) return false
     return claim.world === mine.world && claim.id === mine.id && agree(claim.master, mine.master)
   })
 

@@ -19,6 +19,11 @@ export type JobEvent =
   | Pick<JobRun, 'claim' | 'base' | 'nth' | 'meeting' | 'named' | 'exit' | 'failed'>
   /** The rendezvous ID of a run in which a framework integration has begun to train. */
   | { trained: string }
+  /** For the launch that begins with this claim. Null: its nodes could not agree, so each decides alone. */
+  | { decided: string; decision: Decision | null }
+
+/** What all nodes of a Slurm step obey (steps.ts). `order` counts the job's decisions. */
+export type Decision = Pick<Placement, 'base' | 'verdict' | 'followsTraining' | 'labels'> & { order: number }
 
 export interface Placement {
   base: string
@@ -51,10 +56,12 @@ export const retriableBases = (events: readonly JobEvent[]): Set<string> => repl
 
 function replay(events: readonly JobEvent[]): Job {
   const job = new Job()
+  for (const event of events.toReversed())
+    if ('decided' in event) job.decisions.set(event.decided, event.decision)
   for (const event of events) {
     if ('trained' in event) job.trained.add(event.trained)
     else if ('home' in event) job.admit(event)
-    else job.update(event)
+    else if ('nth' in event) job.update(event)
   }
   return job
 }
@@ -62,6 +69,7 @@ function replay(events: readonly JobEvent[]): Job {
 class Job {
   readonly placements = new Map<string, Placement>()
   readonly trained = new Set<string>()
+  readonly decisions = new Map<string, Decision | null>()
   /** The first claim of each later run that has not begun. */
   readonly #opening = new Map<string, RunClaim>()
   readonly #live = new Map<string, Member>()
@@ -94,7 +102,7 @@ class Job {
       nth,
       verdict,
       followsTraining,
-      labels,
+      labels: this.decisions.get(launchId)?.labels ?? labels,
       isRestart,
       launchId,
       earlier,
@@ -124,7 +132,8 @@ class Job {
     const [base, verdict] = this.#choose(all, home, claim)
     const retries = claim.world > 1 ? findRetried(all, claim) : null
     const followsTraining =
-      verdict === 'follows' && claim.role === '' && !claim.pinned && this.trained.has(home)
+      this.decisions.get(claim.claim)?.followsTraining ??
+      (verdict === 'follows' && claim.role === '' && !claim.pinned && this.trained.has(home))
     const isRestart = verdict === 'restart'
     const launch: Launch = { members: [member], base, retries, followsTraining, isRestart }
     group.launches.push(launch)
@@ -134,8 +143,15 @@ class Job {
     return [launch, verdict]
   }
 
-  #choose(all: readonly Launch[], home: string, claim: RunClaim): [base: string, Verdict] {
+  #choose(all: readonly Launch[], home: string, claim: RunClaim): [base: string, Placement['verdict']] {
     const { byBase, newest = '' } = this.#groupOf(claim)
+    const decided = this.decisions.get(claim.claim)
+    if (decided) {
+      // Its retry will be decided with the failures of all nodes.
+      if (decided.base !== home && !byBase.has(decided.base))
+        this.#opening.set(decided.base, { ...claim, nodes: 1 })
+      return [decided.base, decided.verdict]
+    }
     const historyOf = (base: string): History => ({
       all,
       before: (byBase.get(base) ?? []).filter(hasCounted),
@@ -167,12 +183,12 @@ class Job {
   }
 
   /** For several nodes, it is made of what all of them know. They may spell the master's host differently. */
-  #newBase({ claim, home, role, world, id, master, nodes }: RunClaim): string {
+  #newBase({ claim, home, root, role, world, id, master, nodes }: RunClaim): string {
     if (nodes === 1) return trialBase(home, claim)
-    const name = trialBase(home, `${role} ${world} ${id} ${master.slice(master.lastIndexOf(':') + 1)}`)
-    const count = this.#counts.get(name) ?? 0
-    this.#counts.set(name, count + 1)
-    return trialBase(name, String(count))
+    const name = `${role} ${world} ${id} ${master.slice(master.lastIndexOf(':') + 1)}`
+    const count = this.#counts.get(home + name) ?? 0
+    this.#counts.set(home + name, count + 1)
+    return trialBase(trialBase(root || home, name), String(count))
   }
 }
 

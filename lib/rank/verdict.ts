@@ -8,7 +8,7 @@ import { hasFailed, hasSameStart, peerOf, seatOf, type Launch } from './launch.t
  * whose steps may replace earlier ones. `nodes`: it should have its own run, but its nodes cannot agree.
  */
 const STAYING = ['first', 'restart', 'retry', 'resume', 'follows', 'nodes'] as const
-export type Verdict = (typeof STAYING)[number] | 'several' | 'running' | 'trial' | Difference
+export type Verdict = (typeof STAYING)[number] | 'several' | 'running' | 'ended' | 'trial' | Difference
 
 export const stays = (verdict: Verdict): boolean => STAYING.some((one) => one === verdict)
 

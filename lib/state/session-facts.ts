@@ -128,13 +128,27 @@ export function byRole(views: readonly MemberView[]): { workers: MemberView[]; s
 
 /**
  * Whether a newcomer is of a later job that has the same meeting id (a job name, a port): nobody of this run
- * lives any more, and other launches of his node made all that did.
+ * lives any more, and other launches of his node made all that did. Or its node has finished this job.
  */
 export function isNextJob(state: State, { launch, bootId }: Origin): boolean {
+  if (launch !== undefined && hasNodeFinished(state, launch, bootId)) return true
   // Asked of each newcomer: thousands come at once, and somebody lives then.
   if (launch === undefined || state.roster.someoneLives()) return false
   const { workers, supervisors } = byRole(state.members())
   const all = [...workers, ...supervisors]
   const launches = all.filter(({ origin }) => origin.bootId === bootId).map(({ origin }) => origin.launch)
   return launches.length > 0 && launches.every((other) => other !== undefined && other !== launch)
+}
+
+/** Other nodes may still be busy with their scripts. A node that failed or was stopped may come back. */
+function hasNodeFinished(state: State, launch: string, bootId: string): boolean {
+  const isPresent = ({ instance }: { instance: string }): boolean =>
+    (state.roster.get(instance)?.index ?? -1) >= state.present.first
+  const exits = state.events.filter(({ event }) => event['type'] === 'command-exit' && event['exit'] === 0)
+  const finished = new Set(exits.filter(isPresent).map(({ instance }) => instance))
+  if (finished.size === 0) return false
+  const supervisors = byRole(state.members()).supervisors.filter(isPresent)
+  const here = supervisors.filter(({ origin }) => origin.bootId === bootId)
+  return supervisors.length >= expected(supervisors) && here.length > 0
+    && here.every(({ instance, origin }) => finished.has(instance) && (origin.launch ?? launch) !== launch)
 }

@@ -117,6 +117,8 @@ const hello = z.object({
   instances: z.array(helloInstance),
   /** Of a relay, with no instances: WELCOME follows when the decision is durable. */
   decision: z.optional(decisionSchema),
+  /** An undeclared node asks for the run of its launch (aggregator/core-offer.ts). Durations are in ms. */
+  peer: z.optional(z.object({ job: text, seat: whole, ranks: whole, startedAgo: span, endedAgo: span })),
 })
 
 const welcomeInstance = z.object({
@@ -296,6 +298,8 @@ const redirect = z.object({
   /** All addresses of that host, the one in `host` among them. */
   hosts: z.optional(z.array(host)),
   meeting: z.optional(id),
+  /** The answer to HELLO's `peer`. */
+  run: z.optional(text),
   replayed,
 })
 

@@ -25,7 +25,7 @@ it.each<[number[], number[], boolean, boolean]>([
   let time = 0
   const now = (): number => time
   const arrivals = new Arrivals({ directories: [place.shm], job: meeting, now })
-  const job = { id: meeting, isLogging: () => false, progressAt: now }
+  const job = { id: meeting, isLogging: () => false, publishLog() {}, progressAt: now }
   const shift = new Shift(place.options, arrivals, now, job, notes)
   const work = shift.work()
   onTestFinished(async () => {

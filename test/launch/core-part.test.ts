@@ -100,7 +100,7 @@ describe('the part of a supervisor', () => {
     const meeting = meetingId(env, facts, identify(env, facts)).meeting
     const all = [0, 1, 2, 3].map((rank) => part('python x.py', ompi(rank, 4)))
     expect(all[0]).toEqual({
-      kind: 'join', meeting, head: 'here', wide: false, reusable: false, supervisors: 4,
+      kind: 'join', meeting, head: 'here', wide: false, reusable: false, isNodeZero: true, supervisors: 4,
     })
     expect(all.slice(1)).toEqual(all.slice(1).map(() => ({ ...all[0], head: 'away' })))
     expect(part('python x.py', ompi(0, 4, 2))).toMatchObject({ wide: true })
@@ -128,8 +128,9 @@ describe('the part of a supervisor', () => {
     ['--node-rank 1 --master-addr h0 --master-port 7', torchAt('h0:7'), { host: 'h0' }],
     ['--rdzv-id J --rdzv-backend etcd --rdzv-endpoint e:1', torchId('J'), 'away'],
   ])('torchrun --nnodes 2 %s', (options, meeting, head) => {
+    const seat = head === 'here' && { isNodeZero: true }
     expect(part(`torchrun --nnodes 2 ${options} x.py`))
-      .toEqual({ kind: 'join', meeting, head, wide: true, reusable: true, supervisors: 2 })
+      .toEqual({ kind: 'join', meeting, head, wide: true, reusable: true, supervisors: 2, ...seat })
   })
 
   test('RANKZERO_HEAD says where the head is', () => {
@@ -157,7 +158,7 @@ describe('a pod that only has RANK, WORLD_SIZE and MASTER_ADDR', () => {
   test('takes part in the one run of all pods, whose head is with rank 0', () => {
     const { meeting } = meetingId(pod(1), facts, identify(pod(1), facts))
     const all = { kind: 'join', meeting, wide: true, reusable: false, supervisors: 2 }
-    expect(part('python x.py', pod(0))).toEqual({ ...all, head: 'here' })
+    expect(part('python x.py', pod(0))).toEqual({ ...all, head: 'here', isNodeZero: true })
     expect(part('python x.py', pod(1))).toEqual({ ...all, head: 'away' })
   })
 

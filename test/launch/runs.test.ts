@@ -31,7 +31,14 @@ function supervise() {
       supervisors: 1,
       sizes: { worldSize: 1, localWorldSize: 1 },
     })
-  const runs = new Runs({ job: FIRST, path, dir, first: open(FIRST), launch: 'l', open })
+  const runs = new Runs({
+    job: FIRST,
+    path,
+    dir,
+    first: open(FIRST),
+    launch: 'l',
+    open: (run) => open(run.meeting),
+  })
   /** This process, as the job's only rank, begins its nth run or ends it. */
   const report = (meeting: string, nth: number, exit: number | null): void => {
     addToJobLog(path, {

@@ -7,6 +7,7 @@ import {
   namedOf,
   place,
   startOf,
+  type Decision,
   type Env,
   type Facts,
   type JobEvent,
@@ -31,6 +32,9 @@ export class JobLog {
   readonly #name: string
   readonly #named = new Map<string, string>()
   #exited: string[] = []
+  /** Gives the first rank of a launch the decision for its Slurm step. */
+  decide?: (claim: Extract<JobEvent, RunClaim>) => Decision
+  readonly exited: string[] = []
 
   constructor(name = '') {
     this.#name = name
@@ -61,6 +65,9 @@ export class JobLog {
     }
     this.events.push({ ...claim, exited: this.#exited })
     this.#exited = []
+    if (this.decide && place(this.events).get(claim.claim)!.launchId === claim.claim) {
+      this.events.push({ decided: claim.claim, decision: this.decide({ ...claim, exited: [] }) })
+    }
     const placed = { ...place(this.events).get(claim.claim)!, claim: claim.claim }
     this.#named.set(claim.claim, claim.named)
     if (begins) this.#report(placed, {})
@@ -71,6 +78,7 @@ export class JobLog {
   exit(placed: Placed, exit: number | null, more: { failed?: true } = {}): void {
     if (exit !== null) this.#report(placed, { exit, ...more })
     this.#exited.push(placed.claim)
+    this.exited.push(placed.claim)
   }
 
   #report({ claim, base, nth }: Placed, end: object): void {

@@ -20,7 +20,7 @@ import {
 } from '../../lib/launch/limits.ts'
 import { LEDGER_BUSY_MS, LOCK_COMMIT_MS, LOCK_TRIES, LOCK_TRY_PAUSE_MS } from '../../lib/ledger/limits.ts'
 import { KEY_FREE_MS, LOCK_POLL_MS, LOCK_SERVERS_MS } from '../../lib/lock/limits.ts'
-import { BEAT_STALE_MS, ID_WAIT_MS, SHELL_MS } from '../../lib/logger/limits.ts'
+import { BEAT_STALE_MS, HEAD_WAIT_MS, ID_WAIT_MS, SHELL_MS, STEP_WAIT_MS } from '../../lib/logger/limits.ts'
 import { RUN_LINGER_MS } from '../../lib/session/limits.ts'
 import { HANDSHAKE_MS } from '../../lib/transport/limits.ts'
 
@@ -39,6 +39,7 @@ interface Part { title: string; rows: readonly Row[] }
 const DISK = 'test/bounds/disk.alone.long.test.ts'
 const HEAD = 'test/bounds/head.long.test.ts'
 const REPLAY = 'test/scenario/long-replay.long.test.ts'
+const PEERS = 'test/launchers/peers.long.test.ts'
 const NET = 'test/bounds/network.long.test.ts'
 /** Journals in RANKZERO_SHM_DIR, the run directory and HOME are asked for in turn. */
 const PLACES = 3
@@ -99,6 +100,8 @@ const AFTER: Part = {
       'Later output is lost', 'test/launch/console.long.test.ts'],
     ['… flushing output to readers and files', 2 * CONSOLE_STALL_MS, '2 × CONSOLE_STALL_MS',
       'The files are incomplete', DISK],
+    ['An undeclared node that has not found the head node', 1.5 * EXIT_TIMEOUT_MS,
+      '1.5 × `--exit-timeout` (EXIT_TIMEOUT_MS)', 'Its data goes to its own run', PEERS],
     ['End of the run, or this node\'s delivery if it joined the run', EXIT_TIMEOUT_MS + END_LOOK_MS,
       '`--exit-timeout` (EXIT_TIMEOUT_MS) + END_LOOK_MS', 'stderr reports pending data; `sync` delivers it',
       `${DISK}, ${HEAD}, ${NET}`],
@@ -116,6 +119,10 @@ const TRAINER: Part = {
   rows: [
     ['`init()` without a supervisor: state of the run in RANKZERO_RUN', DISK_ANSWER_MS, 'DISK_ANSWER_MS',
       'The run is assumed to be live', DISK],
+    ['`init()` of a resumed or later run on an undeclared node: the head node', HEAD_WAIT_MS, 'HEAD_WAIT_MS',
+      'The node decides alone', PEERS],
+    ['`init()` in a step of a wrapped Slurm script: the decision', STEP_WAIT_MS, 'STEP_WAIT_MS',
+      'The node decides alone, and warns', 'test/launchers/steps.long.test.ts'],
     ['`init()`: creating the journal in /dev/shm', 0, 'No disk access', '—', DISK],
     ['… if /dev/shm is full, or RANKZERO_SHM_DIR is on a disk', PLACES * DISK_ANSWER_MS, '3 × DISK_ANSWER_MS',
       'Points are dropped and counted until a journal can be created', DISK],

@@ -13,14 +13,14 @@ export class SignpostHolder {
   /** Entries that the aggregator of this node has replayed so far; null if it is not replaying. */
   replayed: number | null = null
   readonly #meeting: string
-  readonly #notes: Notes
+  readonly #notes: Pick<Notes, 'say' | 'once'>
   readonly #here: () => Place | null
   readonly #signpost: Signpost
   #router: Router | null = null
   #state: 'unbound' | 'binding' | 'bound' | 'closed' = 'unbound'
 
   /** `here`: where other nodes reach the head of this node, if it is here. */
-  constructor(meeting: string, notes: Notes, here: () => Place | null) {
+  constructor(meeting: string, notes: Pick<Notes, 'say' | 'once'>, here: () => Place | null) {
     this.#meeting = meeting
     this.#notes = notes
     this.#here = here

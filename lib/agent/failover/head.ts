@@ -67,8 +67,8 @@ export class HeadKeeper {
     return head !== null && head.procStart !== 0 && procStart(head.pid) === head.procStart
   }
 
-  /** `wanted`: what a head would take. `run`: the one that we serve, once known. */
-  look(now: number, wanted: readonly Feed[], run: string | null): void {
+  /** `wanted`: what a head would take. `run`: the one that we serve, once known. A guest only adopts. */
+  look(now: number, wanted: readonly Feed[], run: string | null, isGuest: boolean): void {
     const { live } = this.#uplink.core
     const there = live || this.#alive()
     const adopt = this.#adopter.due(now, run, live, this.#seeker.local?.run) ? run : null
@@ -76,7 +76,7 @@ export class HeadKeeper {
     if (proved !== null) {
       this.#notes.once(`run ${proved} is locked by another node; this node will take over if that node fails`)
     }
-    const mayStart = this.#mayStart || this.#seeker.isNamed || this.#seeker.hasJoined
+    const mayStart = !isGuest && (this.#mayStart || this.#seeker.isNamed || this.#seeker.hasJoined)
     const apart = !mayStart && adopt === null && this.#isApart(now, wanted)
     const here = mayStart && (there || this.#seeker.mayStart(now))
     if (!this.#starter.due(now, there, wanted.length > 0 && (here || apart || adopt !== null))) return

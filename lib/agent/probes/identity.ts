@@ -5,6 +5,7 @@ import { readOwn, whyNotOurs } from '../../base/files.ts'
 import { native } from '../../base/native.ts'
 import { isRunning } from '../../base/platform.ts'
 import { bootId, pidNamespace } from '../../journal/index.ts'
+import { peerMeeting } from '../../rank/index.ts'
 import type { ProbeIdentity } from '../../record/diagnosis.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import { probeFileSchema, probeIdentitySchema } from '../../wire/bodies.ts'
@@ -59,6 +60,9 @@ export function readHeader(directory: string): ProbeHeader {
   const place = { meeting, job, starter, isFirstRun: present['isFirstRun'] === true }
   return { identity, ...place, procStart, isPidOurs, counters: counters.slice(0, COUNTERS_MAX) }
 }
+
+export const isInFirstRun = ({ meeting, job }: ProbeHeader): boolean =>
+  meeting === job || meeting === peerMeeting(job)
 
 /** Different ranks of one launch. */
 export const areSiblings = (a: ProbeHeader, b: ProbeHeader): boolean =>

@@ -13,6 +13,7 @@ import type { Notes } from '../notes.ts'
 import {
   areSiblings,
   identityPath,
+  isInFirstRun,
   listProbes,
   presenceOf,
   readHeader,
@@ -26,6 +27,8 @@ export interface ProbesOptions {
   /** The shared-memory directory. */
   shm: string
   meeting: string
+  /** On a peer, the rendezvous ID that the ranks of the head node have. */
+  head?: () => string
   node: string
   notes: Notes
   /** The supervisors and loggers of the run on this node. */
@@ -135,12 +138,12 @@ export class Probes {
 
   /** A rank that has not called `init()` belongs to the run that another rank of its launch has begun. */
   #followLaunch(directory: string, header: ProbeHeader): boolean {
-    if (header.identity.journal !== undefined || header.meeting !== header.job) return false
+    if (header.identity.journal !== undefined || !isInFirstRun(header)) return false
     const isAlive = (path: string, one: ProbeHeader): boolean => presenceOf(path, one).alive !== false
     const [, [leader] = []] =
       [...this.#headers].find(
         ([path, [other]]) =>
-          other.meeting !== other.job &&
+          !isInFirstRun(other) &&
           other.isFirstRun &&
           areSiblings(header, other) &&
           (isAlive(path, other) || !isAlive(directory, header)),
@@ -155,6 +158,7 @@ export class Probes {
     const { meeting, node, notes } = this.#options
     const known = this.#probes.get(directory)
     if (header.identity.host !== node) return
+    header.identity.start &&= header.identity.start.replace(meeting, this.#options.head?.() ?? meeting)
     if (header.meeting !== meeting && known !== undefined) known.isWithdrawn = true
     else if (header.meeting !== meeting || (known === undefined && this.#isLeftOver(directory, header))) {
       const isOld = wallMs() - statSync(directory).mtimeMs > ABANDONED_AFTER_MS

@@ -285,7 +285,10 @@ export class Uplink {
       instances: instances.flatMap(({ instance, ledger }) => {
         const feed = feeds.get(instance)
         if (!feed) return []
-        const { origin, first, next, shelf, layouts } = feed
+        const { first, next, shelf, layouts } = feed
+        const { job: _, ...own } = feed.origin
+        // A peer belongs to the head's job.
+        const origin = own.meeting === meeting ? feed.origin : { ...own, meeting }
         const known = first === 1 || layouts.length === 0 ? {} : { layouts }
         const { logged } = feed.counters()
         return [{ origin, first, next, logged, ledger: ledger ?? shelf.ledger, ...known }]

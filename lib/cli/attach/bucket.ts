@@ -137,7 +137,10 @@ export class InBucket {
       if (isRemote && this.#isOwnJob(found, hasCommitted, store.now() - first.at)) return
       const what = `run ${found.run} is still running on ${hostOf(head)}`
       if (hasCommitted && !isRemote && onCollision !== 'wait') {
-        throw new RankzeroError('COLLISION', what, 'wait for that job to end, or use --on-collision wait')
+        const remedy = 'wait for that job to end, or use --on-collision wait'
+        throw new RankzeroError('COLLISION', what, remedy, {
+          detail: { holder: { host: head.status?.host } },
+        })
       }
       if (!isTold && !isRemote) {
         const until = `waiting until it has been silent for ${BUCKET_SILENT_MS / 1000} s`

@@ -279,6 +279,7 @@ async function awaitTurn(found: FoundRun, caller: Caller, before: Launch | null)
         isNamed ? 'LOCK_HELD' : 'COLLISION',
         what,
         'wait for that job to end, use --on-collision wait, or join the run with another --role',
+        { detail: { holder: { host: rival.host } } },
       )
     }
     if (!isTold) say(`${what}; waiting for it to end`)

@@ -11,7 +11,7 @@ import { native } from '../../base/native.ts'
 import { VERSION } from '../../base/package.ts'
 import {
   headCandidates, identify, meetingId, type Claim, type HeadCandidates, type Identity, isAlone, NODE_LEVEL,
-  type Meeting,
+  type Meeting, unexplainedConflicts,
 } from '../../rank/index.ts'
 import { commandSources, configProblems } from '../options/sources.ts'
 import { bucketFindings } from './bucket.ts'
@@ -133,7 +133,7 @@ function identityFindings(
 ): Finding[] {
   const { rank, worldSize, source } = identity
   const explicit = 'if that is wrong, pass rank and worldSize to init()'
-  const found: Finding[] = identity.conflicts.map((other) => ({
+  const found: Finding[] = unexplainedConflicts(env, identity).map((other) => ({
     level: 'warning', remedy: `${source} takes precedence; ${explicit}`,
     what: `${other.source} (${other.variables.join(', ')}) reports rank ${other.rank} of ${other.worldSize}, `
       + `but ${source} reports rank ${rank} of ${worldSize}`,

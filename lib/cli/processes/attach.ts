@@ -1,11 +1,13 @@
-/** The hidden command `rankzero attach`. It prints an `Attached`, `{kept}` for --discard, or `{error}`. */
+/** The hidden command `rankzero attach`. It prints its answer, usually an `Attached`, or `{error}`. */
 import { existsSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { isBucketDir } from '../../base/bucket-dir.ts'
 import { errnoOf, messageOf, RankzeroError } from '../../base/errors.ts'
+import { say } from '../../base/terminal.ts'
 import { readConfig } from '../../config/layers.ts'
 import { ownCli } from '../../daemon/spawn.ts'
 import type { Attached } from '../../launch/attach.ts'
+import type { NodeLaunch } from '../../launch/peers.ts'
 import { makeLockDir } from '../../lock/election.ts'
 import { findMeeting, lockDirsOf, readShared, writeBegun } from '../../lock/meeting.ts'
 import { findSetting } from '../../config/find.ts'
@@ -14,6 +16,7 @@ import { parseJson } from '../../base/subprocess.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import { discardUnused } from '../attach/discard.ts'
 import { attach, type Opened } from '../attach/index.ts'
+import { placeStep, type StepRequest } from '../attach/step.ts'
 import type { Caller } from '../attach/types.ts'
 import { runToExit } from '../to-exit.ts'
 import { locksOf, meetingOf, numberOf, read, setting, sources, text, type Flags } from './flags.ts'
@@ -76,7 +79,7 @@ function openedOf({ place: { env, dir, lockDirs }, meeting, isSupervisor }: Call
   return existsSync(runDir) ? { run, dir: runDir, attached: told?.run === null ? null : told } : null
 }
 
-async function answer(argv: readonly string[]): Promise<Attached | { kept: string | null }> {
+async function answer(argv: readonly string[]): Promise<object> {
   const texts = [
     'dir',
     'meeting',
@@ -97,11 +100,42 @@ async function answer(argv: readonly string[]): Promise<Attached | { kept: strin
     'since',
     'state',
     'earlier',
+    'step',
+    'find-head',
   ]
   const flags = read(argv, texts, ['pool', 'later', 'guest'])
   const unused = text(flags, 'discard')
   if (unused !== null) return { kept: await discardUnused(unused) }
+  const step = parseJson<StepRequest>(text(flags, 'step') ?? '')
+  if (step !== null) return placeStep(step)
   sources.layers = readConfig(process.env).layers
+  const launch = parseJson<NodeLaunch>(text(flags, 'find-head') ?? '')
+  if (launch === null) return attachAsHead(flags)
+  const own = join(setting(flags, 'dir'), text(flags, 'of') ?? '')
+  const { findHead } = await import('../attach/find-head.ts')
+  return findHead({ launch, own, secretFile: setting(flags, 'secretFile'), head: setting(flags, 'head') })
+}
+
+/** The ranks of a peer (logger/peers.ts) must get the answer of the head's, so they ask under its ID. */
+async function attachAsHead(flags: Flags): Promise<Partial<Attached>> {
+  const { RANKZERO_PEER_OF: head, RANKZERO_MEETING: own } = process.env
+  if (head === undefined || meetingOf(flags) !== own) return attachCaller(flags)
+  if (head === own) {
+    say(
+      'the run of rank 0 is not known yet, so run.resumed is false and calls without a step start at 0 here',
+    )
+    return {}
+  }
+  process.env['RANKZERO_MEETING'] = head
+  const attached = await attachCaller({
+    ...flags,
+    meeting: head,
+    ...(flags['earlier'] === own && { earlier: head }),
+  })
+  return attached.meeting === head ? { ...attached, meeting: own } : attached
+}
+
+async function attachCaller(flags: Flags): Promise<Attached> {
   const caller = callerOf(flags)
   const attached = await attach(caller, flags['later'] === true ? null : openedOf(caller))
   const { run, dir, meeting } = attached
@@ -129,8 +163,10 @@ const classify = (error: unknown): Pick<RankzeroError, 'code' | 'remedy'> =>
 void runToExit(async () => {
   const line = await answer(process.argv.slice(3)).catch((error: unknown) => {
     const { code, remedy } = error instanceof RankzeroError ? error : classify(error)
-    return { error: { code, message: messageOf(error), remedy } }
+    const detail = error instanceof RankzeroError ? error.detail : undefined
+    return { error: { code, message: messageOf(error), remedy, detail } }
   })
-  process.stdout.write(`${JSON.stringify(line)}\n`)
+  // Unanswered questions to other addresses must not delay the caller.
+  process.stdout.write(`${JSON.stringify(line)}\n`, () => 'isSameHost' in line && process.exit(0))
   return 0
 })

@@ -19,6 +19,7 @@ from .._base.digest import digest_of
 from .._base.process import read_facts
 from .._base.settings import is_switched_off, read_settings
 from .._rank.detect import identify
+from .._rank.peers import PEER_OF, with_head
 from .._rank.rendezvous import meeting_id
 from .._rank.supervisor_env import with_supervisor_above
 from ..errors import RankzeroError
@@ -118,7 +119,9 @@ def _job() -> Optional[str]:
     facts = read_facts()
     env = with_supervisor_above(os.environ, facts)
     identity = identify(env, facts)
-    return None if identity.world_size == 1 else meeting_id(env, facts, identity).meeting
+    if identity.world_size == 1:
+        return None
+    return with_head(env, facts, identity, "always").get(PEER_OF) or meeting_id(env, facts, identity).meeting
 
 
 def _folder(key: str) -> str:

@@ -27,20 +27,24 @@ def from_environment(group: Optional[Tuple[int, int]] = None) -> Tuple[Fields, b
         group: The rank and world size of the default process group. They win over a smaller world, since
             `torch.multiprocessing.spawn` starts several ranks with the variables of one task.
     """
-    env = os.environ
-    found = identify(env, read_facts())
-    rank, world_size, local_rank = found.rank, found.world_size, found.local_rank
-    if group is not None and 0 <= group[0] < group[1] and group[1] > world_size:
-        rank, world_size, local_rank = group[0], group[1], group[0]
+    env, facts = os.environ, read_facts()
+    found = identify(env, facts)
+    if group is not None and 0 <= group[0] < group[1] and group[1] > found.world_size:
+        found = found._replace(rank=group[0], world_size=group[1], local_rank=group[0], local_world_size=None)
     fields = {
-        "rank": rank,
-        "worldSize": world_size,
-        "localRank": local_rank,
+        "rank": found.rank,
+        "worldSize": found.world_size,
+        "localRank": found.local_rank,
         "role": role_of(None, env, None),
         "pool": False,
         "meeting": env.get("RANKZERO_MEETING"),
         "dir": env.get("RANKZERO_DIR"),
     }
+    if "RANKZERO_UNDECLARED" in env and found.world_size != found.local_world_size:
+        from .._rank import peers  # Jobs on one node start without it.
+
+        if peers.PEER_OF in peers.with_head(env, facts, found, "never"):
+            fields.update(job=fields["meeting"], meeting=peers.peer_meeting(env["RANKZERO_MEETING"]))
     return {**fields, **_launch(env)}, found.source != SINGLE
 
 

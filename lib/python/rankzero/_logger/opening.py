@@ -23,6 +23,7 @@ from .._rank import select_run
 from .._rank.detect import DEFAULT_ROLE, Identity, Owner, format_owner
 from .._rank.launchers import POD_SOURCES
 from .._rank.owner import leave_mark
+from .._rank.peers import peer_meeting
 from .._rank.rendezvous import head_candidates
 from .._rank.select_run import Where
 from .._rank.supervisor_env import is_supervised
@@ -61,23 +62,24 @@ def open_worker(
 ) -> WorkerRun:
     env, facts, identity, node, named, say = who
     run = found.run or (env.get("RANKZERO_RUN") or None if place.is_first else None)
+    meeting = peer_meeting(place.job) if place.is_first and place.root else place.meeting
+    is_pod = identity.launcher in POD_SOURCES and not place.root
     cli = _find_cli(env, say)
-    stranger = other_version(cli) if identity.rank == 0 else None
-    if stranger is not None:
+    if identity.rank == 0 and (stranger := other_version(cli)) is not None:
         say(stranger)
     origin = {
-        **_origin(who, settings.dir, cli), "meeting": place.meeting, "run": run, "rank": identity.rank,
+        **_origin(who, settings.dir, cli), "meeting": meeting, "run": run, "rank": identity.rank,
         "worldSize": identity.world_size, "localRank": identity.local_rank,
         "localWorldSize": identity.local_world_size, **_traces(env, place),
         **_membership(identity.role, identity.pool), **identity.mesh,
         **head_candidates(env, identity.world_size, identity.local_world_size),
-        **({"pod": True} if identity.launcher in POD_SOURCES else {}),
+        **({"pod": True} if is_pod else {}),
         **({"follows": found.continuation["follows"]} if "follows" in found.continuation else {}),
     }
     local_world = identity.local_world_size or identity.world_size
     journal = open_journal(JournalOptions(origin, env, settings.overflow_cap, local_world, RING_BYTES, say))
     owner = Owner(
-        facts.pid, identity.rank, identity.world_size, identity.local_rank, place.meeting,
+        facts.pid, identity.rank, identity.world_size, identity.local_rank, meeting,
         journal.instance, place.job, named, settings.dir, identity.role, identity.pool, found.last_step,
         place.config,
     )
@@ -95,7 +97,7 @@ def open_worker(
     patience = AGENT_PATIENCE_MS if identity.local_rank > 0 or place.nth > 0 or has_parent else 0
     is_wrapped = bool(env.get("RANKZERO_MEETING") or env.get("RANKZERO_RUN"))
     keeper = AgentKeeper(journal, KeeperOptions(
-        cli, place.job, run if place.is_first else None, settings.dir, env,
+        cli, place.job, run if meeting == place.job else None, settings.dir, env,
         now_ms() + (BEAT_STALE_MS if supervised else patience), say,
         identity.rank == 0 and place.parent is None and not (identity.pool or is_wrapped),
     ))
@@ -106,15 +108,14 @@ def open_worker(
 
     body = {**_open_body(identity, settings, options["config"], say), **request, **found.labels}
     body.update(runtime(env))
-    described = _described(settings, options["tags"], say)
     opened = WorkerRun(RunFacts(
-        identity.rank, identity.world_size, identity.local_rank, node, settings.dir, run, body, described,
-        settings.exit_timeout_ms, identity.launcher in POD_SOURCES,
+        identity.rank, identity.world_size, identity.local_rank, node, settings.dir, run, body,
+        _described(settings, options["tags"], say), settings.exit_timeout_ms, is_pod,
         lambda: supervised and is_supervised(env), leave,
     ), journal, keeper)
     opened.role, opened._where = identity.role, place
     _continue(opened, found.resumed, found.last_step, request.get("forkStep"))
-    _continue_states(opened, place.meeting, request, found)
+    _continue_states(opened, meeting if meeting == place.meeting else place.root, request, found)
     opened._dimensions = [name for name, _ in identity.mesh.get("mesh", ())]
     if is_separate:
         opened._separate = owner
@@ -224,8 +225,8 @@ def _traces(env: Mapping[str, str], place: Where) -> Dict[str, Any]:
     """Whose process it was, and what may tell of it when it is gone."""
     process = sys.modules.get("multiprocessing.process")
     traces = {
-        "job": None if place.is_first else place.job, "parent": place.parent, "launch": place.launch,
-        "errorFile": env.get("TORCHELASTIC_ERROR_FILE"),
+        "job": None if place.is_first and not place.root else place.job, "parent": place.parent,
+        "launch": place.launch, "errorFile": env.get("TORCHELASTIC_ERROR_FILE"),
         "terminable": process is not None and "PoolWorker" in process.current_process().name,
     }
     # An empty list of GPUs differs from none, which means all.

@@ -22,12 +22,13 @@ from .._journal import forks
 from .._rank import select_run
 from .._rank.detect import (
     ARGUMENT, DEFAULT_ROLE, SINGLE, TOO_LARGE, Explicit, Identity, Owner, identify, is_owned_tuple,
-    parse_owner,
+    parse_owner, unexplained_conflicts,
 )
 from .._rank.job import named_of, names_another, names_another_key
 from .._rank.launchers import TORCH_ENV
 from .._rank.owner import VARIABLE as OWNER_VARIABLE
 from .._rank.owner import leave_mark, with_mark
+from .._rank.peers import with_head
 from .._rank.process_group import ask_initialised
 from .._rank.rendezvous import meeting_id
 from .._rank.role import is_pool, is_separate_from, role_of
@@ -281,6 +282,8 @@ def _start(options: Dict[str, Any], config: str) -> Run:
     who = _with_mesh(who, options["mesh"])
     directory = read_settings({"dir": options["dir"]}, who.env, lambda line: None).dir
     _forget_ended_run(who.env, directory, who.say)
+    waits = "later" if options["resume"] is None else "always"
+    who = who._replace(env=with_head(who.env, who.facts, who.identity, waits))
     key = _shared_key(who, options)
     place = select_run.where_to(_caller(who, options, config), owner, key)
     if place.verdict == "key":
@@ -408,7 +411,7 @@ def _begin(who: Who, place: select_run.Where, options: Mapping[str, Any]) -> Run
     if identity.source != ARGUMENT:
         _tell_too_large(identity, say)
     if identity.rank == 0 and identity.source != ARGUMENT:
-        _tell_conflicts(identity, say)
+        _tell_conflicts(env, identity, say)
     request = resume_request(options, env, settings, identity.pool)
     fork = fork_request(options, env if place.is_first else {})
     # Before `attach`, which may create the run.
@@ -472,13 +475,14 @@ def _has_ended(path: str) -> bool:
         return False
 
 
-def _tell_conflicts(identity: Identity, say: Say) -> None:
-    if not identity.conflicts:
+def _tell_conflicts(env: Mapping[str, str], identity: Identity, say: Say) -> None:
+    conflicts = unexplained_conflicts(env, identity)
+    if not conflicts:
         return
     others = "; ".join(
         "%s (%s) indicate rank %d of %d"
         % (", ".join(claim.variables), claim.source, claim.rank, claim.world_size)
-        for claim in identity.conflicts
+        for claim in conflicts
     )
     say("using rank %d of %d from %s, but %s. If that is wrong, pass rank and world_size to init(); "
         "run rankzero doctor for details." % (identity.rank, identity.world_size, identity.source, others))

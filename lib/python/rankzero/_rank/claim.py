@@ -9,7 +9,7 @@ from typing import Any, Dict, List, Mapping, NamedTuple, Optional, Sequence
 from .._base.digest import digest_of
 from .._base.process import Facts
 from .detect import Identity
-from .launchers import LOOPBACK, POD_SOURCES, Env, jax_coordinator
+from .launchers import LOOPBACK, POD_SOURCES, Env, is_slurm_step, jax_coordinator
 from .rendezvous import head_candidates, launch_of, launcher_above
 
 COMMAND_WORDS_MAX = 128
@@ -39,6 +39,8 @@ class RunClaim(NamedTuple):
     program: Mapping[str, Any] = {}
     resumes: str = ""
     managed: bool = False
+    step: str = ""
+    root: str = ""
 
 
 def command_digests(words: Sequence[str]) -> List[str]:
@@ -59,12 +61,23 @@ def start_of(env: Env, facts: Facts, identity: Identity, is_supervised: bool) ->
     count = env.get("TORCHELASTIC_RESTART_COUNT", "")
     return {
         "id": launch_id,
-        "master": "" if launch_id else _master_of(env),
+        "master": "" if launch_id else master_of(env),
         "launcher": directory or process,
         "node": 0 if local == identity.world_size else identity.node_rank,
         "nodes": _nodes_of(env, identity._replace(local_world_size=local), is_supervised),
         "restarts": int(count) if re.fullmatch("[0-9]{1,9}", count) else 0 if is_elastic else None,
     }
+
+
+def step_of(env: Env, identity: Identity, start: Mapping[str, Any]) -> str:
+    """The Slurm step that a wrapped script has started, if it has all ranks of the launch."""
+    step = env.get("SLURM_STEP_ID", "")
+    if not env.get("RANKZERO_STEPS") or not is_slurm_step(env) or step == env.get("RANKZERO_UNDECLARED"):
+        return ""
+    is_on_one_node = start["nodes"] == 1 or start["master"].startswith("127.")
+    has_all_nodes = env.get("SLURM_STEP_NUM_NODES") != "1" and identity.launcher != "openmpi"
+    has_all_tasks = env.get("SLURM_STEP_NUM_TASKS") == str(identity.world_size)
+    return step if is_on_one_node or has_all_nodes or has_all_tasks else ""
 
 
 def _launch_id_of(env: Env, launcher: str) -> str:
@@ -74,7 +87,7 @@ def _launch_id_of(env: Env, launcher: str) -> str:
     return "" if found is None or found == "none" else found
 
 
-def _master_of(env: Env) -> str:
+def master_of(env: Env) -> str:
     host, port = env.get("MASTER_ADDR"), env.get("MASTER_PORT")
     if not port:
         host, port = jax_coordinator(env)

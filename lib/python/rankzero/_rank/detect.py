@@ -92,6 +92,14 @@ def identify(env: Env, facts: Facts, explicit: Explicit = Explicit()) -> Identit
     return Identity(*chosen, launched.source, conflicts, rejected)
 
 
+def unexplained_conflicts(env: Env, identity: Identity) -> List[Claim]:
+    """The conflicts that deserve a warning. In `srun torchrun`, the outer launcher only numbers the nodes."""
+    if identity.source not in ("torchelastic", TRIPLE) or not identity.local_world_size:
+        return list(identity.conflicts)
+    nodes = whole_number(env.get("GROUP_WORLD_SIZE")) or identity.world_size / identity.local_world_size
+    return [outer for outer in identity.conflicts if outer.world_size not in (nodes, 1)]
+
+
 def task_of(identity: Identity) -> int:
     """The launcher's rank of a process that has left its job with `init(rank=0, world_size=1)`; else 0."""
     has_left = identity.source == ARGUMENT and identity.world_size == 1 and identity.role == DEFAULT_ROLE

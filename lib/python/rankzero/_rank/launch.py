@@ -53,7 +53,8 @@ class Launch:
 
     def has_same_start(self, mine: RunClaim) -> bool:
         """Nothing shows that another launcher has started the claim's process."""
-        return all(_is_same_start(one.claim, mine) for one in self.members)
+        claims = (one.claim for one in self.members)
+        return all(_is_same_start(one, mine) and _agree(one.step, mine.step) for one in claims)
 
     def likeness(self, mine: RunClaim) -> int:
         is_same_command = any(one.claim.command == mine.command for one in self.members)

@@ -25,9 +25,9 @@ class Placement(NamedTuple):
     earlier: str = ""
 
 
-def place(events: Iterable[Mapping[str, Any]]) -> Dict[str, Placement]:
+def place(events: Sequence[Mapping[str, Any]]) -> Dict[str, Placement]:
     """The placement of each claim."""
-    job = _Job()
+    job = _Job({one["decided"]: one["decision"] for one in reversed(events) if "decided" in one})
     placements = {}
     for event in events:
         if "trained" in event:
@@ -35,7 +35,7 @@ def place(events: Iterable[Mapping[str, Any]]) -> Dict[str, Placement]:
         elif "home" in event:
             claim = RunClaim(**{name: event[name] for name in RunClaim._fields if name in event})
             placements[claim.claim] = job.admit(claim, event["exited"])
-        else:
+        elif "nth" in event:
             run = Begun(
                 event["base"],
                 event["nth"],
@@ -56,7 +56,8 @@ class _Group:
 
 
 class _Job:
-    def __init__(self) -> None:
+    def __init__(self, decisions: Mapping[str, Optional[Mapping[str, Any]]]) -> None:
+        self._decisions = decisions
         self.trained: Set[str] = set()
         self._opening: Dict[str, RunClaim] = {}
         self._live: Dict[str, Member] = {}
@@ -79,7 +80,11 @@ class _Job:
             if gone in self._live:
                 self._live.pop(gone).has_exited = True
         self._labels = self._labels or claim.labels
-        return self._decide(claim)._replace(labels=self._labels)
+        placed = self._decide(claim)
+        decided = self._decisions.get(placed.launch_id)
+        if decided:
+            return placed._replace(labels=decided["labels"], follows_training=decided["followsTraining"])
+        return placed._replace(labels=self._labels)
 
     def _decide(self, claim: RunClaim) -> Placement:
         home = self._home_of(claim)
@@ -109,7 +114,11 @@ class _Job:
         return _placement_in(group, launch, verdict, claim)
 
     def _choose(self, launches: Sequence[Launch], home: str, claim: RunClaim) -> Tuple[str, str]:
-        group = self._group_of(claim)
+        group, decided = self._group_of(claim), self._decisions.get(claim.claim)
+        if decided:
+            if decided["base"] != home and decided["base"] not in group.by_base:
+                self._opening[decided["base"]] = claim._replace(nodes=1)
+            return decided["base"], decided["verdict"]
 
         def history_of(base: str) -> History:
             before = [one for one in group.by_base.get(base, ()) if _has_counted(one)]
@@ -140,9 +149,9 @@ class _Job:
         if claim.nodes == 1:
             return trial_base(claim.home, claim.claim)
         port = claim.master.rpartition(":")[2]
-        name = trial_base(claim.home, "%s %d %s %s" % (claim.role, claim.world, claim.id, port))
-        count = self._counts[name] = self._counts.get(name, -1) + 1
-        return trial_base(name, str(count))
+        name = "%s %d %s %s" % (claim.role, claim.world, claim.id, port)
+        count = self._counts[claim.home + name] = self._counts.get(claim.home + name, -1) + 1
+        return trial_base(trial_base(claim.root or claim.home, name), str(count))
 
 
 def _placement_in(group: _Group, launch: Launch, verdict: str, mine: RunClaim) -> Placement:

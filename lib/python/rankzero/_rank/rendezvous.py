@@ -85,7 +85,7 @@ def _meeting_value(env: Env, facts: Facts, identity: Identity) -> Tuple[str, str
     address, port = env.get("MASTER_ADDR"), env.get("MASTER_PORT")
     if identity.launcher == JAX_ENV:
         address, port = jax_coordinator(env)
-    master = _master_address(address, port, facts) if address and port else None
+    master = master_address(address, port, facts) if address and port else None
     local = identity.local_world_size
     one_node = local == identity.world_size or (local is None and master is None)
     launcher = launcher_above(facts) if one_node else None
@@ -145,7 +145,7 @@ def _spelled(process: ProcessFact, facts: Facts) -> str:
     return "%s %d" % (name, facts.pidns) if facts.pidns else name
 
 
-def _master_address(host: str, port: str, facts: Facts) -> str:
+def master_address(host: str, port: str, facts: Facts) -> str:
     """`localhost:29500` is a different job on each host and container, even with a shared lock directory."""
     if facts.netns and re.fullmatch(LOOPBACK, host):
         return "%s:%s %s %d" % (host, port, facts.boot_id, facts.netns)

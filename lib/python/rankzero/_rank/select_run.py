@@ -2,16 +2,19 @@
 import os
 from typing import Any, Dict, List, Mapping, NamedTuple, Optional, Tuple
 
+from .._base.messages import say_line
 from .._base.process import Facts, is_running
-from .claim import command_digests, start_of
+from .claim import command_digests, start_of, step_of
 from .command import RAY, command_words, spawner_pid
 from .detect import DEFAULT_ROLE, SINGLE, Identity, Owner, identify, task_of
 from .job import later_meeting, named_of, part_of, program_base, trial_base
 from .job_runs import add_to_job_log, job_runs_path, read_job_log
+from .peers import PEER_OF, peer_meeting
 from .placement import Placement, place
 from .program import describe_program
 from .rendezvous import Meeting, is_alone, launched_by, meeting_id, meeting_of_role
 from .role import is_separate_from
+from .slurm_step import UNDECIDED, await_decision, needs_decision
 from .supervisor_env import MARK, is_supervised
 
 LABELS = {
@@ -63,11 +66,16 @@ class Where(NamedTuple):
     is_restart: bool = False
     launch_id: str = ""
     earlier: str = ""
+    root: str = ""
 
     @property
     def is_first(self) -> bool:
         """The job's first run: flags and variables name it."""
         return self.meeting == self.job
+
+    def with_meeting(self) -> "Where":
+        base = self.root or self.job if self.base == self.job and self.nth > 0 else self.base
+        return self._replace(meeting=later_meeting(base, self.nth))
 
 
 _next: Dict[str, Where] = {}
@@ -114,7 +122,7 @@ def _meeting_of(me: Caller, owner: Optional[Owner], key: Optional[str]) -> Meeti
     env, facts, identity = me.env, me.facts, me.identity
     if owner is not None and owner.instance:
         if owner.world_size in (1, identity.world_size) or is_separate_from(owner, identity):
-            return Meeting(owner.meeting, "owner")
+            return Meeting(owner.job if owner.meeting == peer_meeting(owner.job) else owner.meeting, "owner")
     meeting = meeting_id(env, facts, identify(env, facts) if identity.pool else identity)
     if identity.pool or identity.role != DEFAULT_ROLE:
         return meeting_of_role(meeting, facts, identity, key)
@@ -123,7 +131,8 @@ def _meeting_of(me: Caller, owner: Optional[Owner], key: Optional[str]) -> Meeti
 
 def _in_job(me: Caller, job: str, home: str) -> Where:
     launch = me.env[MARK] if is_supervised(me.env) else None
-    return Where(job, home, home, home, launch, me.env.get(MARK, ""), job_runs_path(me.env, job), me.config)
+    scope, path = me.env.get(MARK, ""), job_runs_path(me.env, job)
+    return Where(job, home, home, home, launch, scope, path, me.config, root=me.env.get(PEER_OF, ""))
 
 
 def _apart(me: Caller, where: Where, base: str) -> Where:
@@ -138,20 +147,21 @@ def _placed(me: Caller, where: Where) -> Where:
     if known is not None:
         key = part_of(me.named, "key")
         ended = (line["meeting"] for _, line in _ended if key and part_of(line["named"], "key") == key)
-        return known._replace(config=me.config, earlier=next(ended, known.earlier))
+        earlier = next(ended, known.earlier)
+        return known._replace(config=me.config, earlier=earlier, root=where.root).with_meeting()
     if where.path is None:
         return where
     claim = _claim_of(me, where)
-    found = _decide(where.path, claim)
+    found = _decide(me.env, where.path, claim)
     is_pool = me.identity.pool or found.verdict == "key"
     if found.base != where.home:
         where = _apart(me, where, found.base)._replace(labels=found.labels)
     where = where._replace(
-        nth=found.nth, meeting=later_meeting(found.base, found.nth), claim=claim["claim"],
+        nth=found.nth, claim=claim["claim"],
         verdict=found.verdict, follows_training=found.follows_training, is_restart=found.is_restart,
         launch_id=found.launch_id, earlier=found.earlier,
         is_local=claim["nodes"] == 1 and not is_pool and (where.is_side or found.base != where.home),
-    )
+    ).with_meeting()
     if not is_pool:
         _next[where.home] = where
     return where
@@ -162,6 +172,7 @@ def _claim_of(me: Caller, where: Where) -> Dict[str, Any]:
     start = start_of(env, facts, identity, is_supervised(env))
     is_unsure = where.source in REUSED or (start["nodes"] != 1 and where.source not in OF_A_LAUNCH)
     words = command_words(identity.world_size)
+    is_main = identity.role == DEFAULT_ROLE and not (identity.pool or where.is_side or where.parent)
     return {
         **start, "claim": os.urandom(8).hex(), "home": where.home, "under": where.parent or "",
         "role": "" if identity.role == DEFAULT_ROLE else identity.role,
@@ -173,6 +184,8 @@ def _claim_of(me: Caller, where: Where) -> Dict[str, Any]:
         "resumes": _resumes_of(me, where), "managed": words[:1] == [RAY],
         "named": me.named, "labels": _labels_of(env), "config": me.config,
         "launch": where.scope, "pid": facts.pid, "start": facts.proc_start, "thread": 0,
+        "root": where.root if where.is_first else "",
+        "step": step_of(env, identity, start) if is_main else "",
     }
 
 
@@ -184,7 +197,7 @@ def _resumes_of(me: Caller, where: Where) -> str:
     return "job" if is_resumed or mode in RESUMING else ""
 
 
-def _decide(path: str, claim: Dict[str, Any]) -> Placement:
+def _decide(env: Mapping[str, str], path: str, claim: Dict[str, Any]) -> Placement:
     events = read_job_log(path, claim["launch"])
     mine = {**claim, "exited": _newly_exited(events)}
     # A pool may have thousands of members, and none decides anything.
@@ -192,7 +205,12 @@ def _decide(path: str, claim: Dict[str, Any]) -> Placement:
         add_to_job_log(path, mine)
         events = read_job_log(path, claim["launch"])
     is_logged = any(event.get("claim") == claim["claim"] for event in events)
-    return place(events if is_logged else [*events, mine])[claim["claim"]]
+    alone = place(events if is_logged else [*events, mine])[claim["claim"]]
+    if not is_logged or alone.verdict == "key" or not needs_decision(env, claim["step"], events):
+        return alone
+    if not await_decision(env, path, claim, alone.launch_id) and claim["step"] != "0":
+        say_line(claim["rank"], UNDECIDED)
+    return place(read_job_log(path, claim["launch"])).get(claim["claim"], alone)
 
 
 def _newly_exited(events: List[Dict[str, Any]]) -> List[str]:
@@ -237,6 +255,7 @@ def tell_run(where: Where, identity: Identity, named: str, exit: Optional[int]) 
             "claim": where.claim, "base": where.base, "nth": where.nth, "meeting": where.meeting,
             "rank": identity.rank, "world": identity.world_size, "pid": os.getpid(), "launch": where.scope,
             "named": named, "exit": exit, "local": where.is_local,
+            "guest": not where.is_local and where.root not in ("", where.job),
         }
         add_to_job_log(where.path, line)
         _ended[:] = [(where.path, line)] if exit == 0 else []

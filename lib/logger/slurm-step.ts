@@ -1,0 +1,41 @@
+/** Waits for the decision that all nodes of a Slurm step share (cli/attach/step.ts). */
+import { monotonicMs, sleepSync } from '../base/clock.ts'
+import { askSync, parseJson } from '../base/subprocess.ts'
+import { addToJobLog, readJobLog, type JobLine, type LoggedClaim } from '../journal/job-runs.ts'
+import type { Env } from '../rank/index.ts'
+import { JOB_LOG_POLL_MS, STEP_WAIT_MS } from './limits.ts'
+
+export const UNDECIDED =
+  'the nodes of this step cannot agree on its run, because the runs directory is not known to be shared or ' +
+  'did not respond. It may overwrite an earlier step. Put rankzero run in front of each srun.'
+
+/** A first step on all nodes has nothing to agree on, so it never waits for the shared directory. */
+export function needsDecision(env: Env, { step }: LoggedClaim, events: readonly JobLine[]): boolean {
+  const isOnAllNodes = env.SLURM_STEP_NUM_NODES === env.SLURM_JOB_NUM_NODES
+  return Boolean(step) && (step !== '0' || !isOnAllNodes || events.some((event) => 'decided' in event))
+}
+
+/** The first rank on each node asks. Returns false to that rank if there is no answer. */
+export function awaitDecision(
+  env: Env,
+  path: string,
+  { claim, launch }: LoggedClaim,
+  launchId: string,
+): boolean {
+  const [dir = '', until] = [env.RANKZERO_STEPS, monotonicMs() + STEP_WAIT_MS]
+  const isFirst = claim === launchId
+  if (!dir.startsWith('/')) return !isFirst
+  if (isFirst) {
+    const request = `--step=${JSON.stringify([path, launch, dir, claim])}`
+    const cli = parseJson<string[]>(env.RANKZERO_CLI ?? '') ?? ['rankzero']
+    askSync(['env', 'NODE_OPTIONS=', ...cli, 'attach', request], STEP_WAIT_MS)
+  }
+  for (; ; sleepSync(JOB_LOG_POLL_MS)) {
+    if (readJobLog(path, launch).some((event) => 'decided' in event && event.decided === launchId))
+      return true
+    if (isFirst || monotonicMs() >= until) break
+  }
+  // The first line counts, so a late answer cannot divide the ranks of this node.
+  addToJobLog(path, { launch, decided: launchId, decision: null })
+  return false
+}

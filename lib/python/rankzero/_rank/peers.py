@@ -1,0 +1,115 @@
+"""Lets the ranks of a launch log to one run if each node has its own `rankzero run`.
+
+A port of lib/rank/peers.ts and lib/logger/peers.ts, which explain it.
+"""
+
+import os
+import re
+import time
+from typing import Any, Callable, Dict, Mapping, Optional
+
+from .._base.digest import digest_of
+from .._base.limits import HEAD_WAIT_MS, JOB_LOG_POLL_MS
+from .._base.process import Facts
+from .claim import master_of
+from .detect import Identity, identify, parse_owner
+from .job import trial_base
+from .job_runs import add_to_job_log, job_runs_path, read_job_log
+from .launchers import LOOPBACK
+from .rendezvous import launcher_above, master_address
+from .supervisor_env import MARK
+
+PEER_OF = "RANKZERO_PEER_OF"
+CLUSTER_RANKS = (
+    "OMPI_COMM_WORLD_RANK",
+    "PMI_RANK",
+    "MV2_COMM_WORLD_RANK",
+    "HOROVOD_RANK",
+    "JSM_NAMESPACE_RANK",
+    "PALS_RANKID",
+    "FLUX_TASK_RANK",
+)
+
+
+def peer_meeting(job: str) -> str:
+    return trial_base(job, "peer")
+
+
+def node_claim_of(
+    env: Mapping[str, str], facts: Facts, identity: Identity, is_own_host: Callable[[str], bool]
+) -> Optional[Dict[str, Any]]:
+    rank, world, local = identity.rank, identity.world_size, identity.local_world_size
+    if env.get("RANKZERO_UNDECLARED") != (env.get("SLURM_STEP_ID") or "none") or world <= (local or 1):
+        return None
+    host, _, port = master_of(env).rpartition(":")
+    is_below = any(env.get(MARK, "").startswith("%d:" % one.pid) for one in facts.ancestors)
+    if not is_below or not host or (local is None and re.fullmatch(LOOPBACK, host)):
+        return None
+    if any(name in env for name in CLUSTER_RANKS):
+        return None
+    launcher = launcher_above(facts)
+    address = "%s %d" % (master_address(host, port, facts), world)
+    return {
+        "rendezvous": digest_of("master", env.get("TORCHELASTIC_RUN_ID", ""), address, str(facts.uid)),
+        "host": host,
+        "isHead": rank == 0 or (is_own_host(host) if local is None else rank == identity.local_rank),
+        "rank": rank,
+        "world": world,
+        "first": rank if local is None else rank - identity.local_rank,
+        "count": local or 1,
+        "pid": facts.pid,
+        "holder": [launcher.pid, launcher.start] if launcher else [facts.pid, facts.proc_start],
+    }
+
+
+def with_head(env: Mapping[str, str], facts: Facts, identity: Identity, waits: str) -> Dict[str, str]:
+    """Reports the launch to the supervisor. On a peer, returns `env` with the head's run in place of its own.
+
+    `waits` says when to wait for the head: `never`, `always`, or `later` for any but the rank's first run.
+    """
+    own = dict(env)
+    if "RANKZERO_UNDECLARED" not in env:
+        return own
+    job, mark, owner = env.get("RANKZERO_MEETING", ""), env.get(MARK, ""), parse_owner(env, facts)
+    path, scope = job_runs_path(env, job), mark + " nodes"
+    claims = (node_claim_of(env, facts, one, _is_own_host) for one in (identify(env, facts), identity))
+    claim = next(filter(None, claims), None)
+    if owner is not None and identity.pool:
+        claim = None
+    if claim is not None:
+        add_to_job_log(path, {**claim, "launch": scope, "at": round(time.time() * 1000)})
+    elif owner is None or owner.meeting != peer_meeting(job):
+        return own
+    if waits == "later" and any(one.get("rank") == identity.rank for one in read_job_log(path, mark)):
+        waits = "always"
+    run = _head_run(path, scope, waits == "always", env.get("RANKZERO_RUN", ""))
+    if run == env.get("RANKZERO_RUN", ""):
+        return own
+    if own.get("RANKZERO_HEAD") == os.uname().nodename:
+        del own["RANKZERO_HEAD"]
+    return {**own, "RANKZERO_RUN": run or "", PEER_OF: digest_of("run", run, str(facts.uid)) if run else job}
+
+
+def _head_run(path: str, scope: str, waits: bool, own: str) -> Optional[str]:
+    while True:
+        lines = read_job_log(path, scope)
+        joined: Optional[str] = next((one["run"] for one in lines if "run" in one), None)
+        if joined or not lines or any(one["isHead"] for one in lines):
+            return joined or own
+        if not waits or abs(time.time() * 1000 - lines[0]["at"]) >= HEAD_WAIT_MS:
+            return None
+        time.sleep(JOB_LOG_POLL_MS / 1000)
+
+
+def _is_own_host(host: str) -> bool:
+    import socket  # Launchers make this unnecessary.
+
+    if host.split(".", maxsplit=1)[0] == os.uname().nodename.split(".")[0]:
+        return True
+    try:
+        family, _, _, _, address = socket.getaddrinfo(host, 0, flags=socket.AI_NUMERICHOST)[0]
+        with socket.socket(family) as probe:
+            probe.bind(address)
+    except (OSError, ValueError):
+        return False
+    return True

@@ -1,0 +1,39 @@
+"""Waits for the decision that all nodes of a Slurm step share. A port of lib/logger/slurm-step.ts."""
+
+import json
+import time
+from contextlib import suppress
+from typing import Any, Mapping, Sequence
+
+from .._base.bounded_io import ask
+from .._base.find_command import cli_of
+from .._base.limits import JOB_LOG_POLL_MS, STEP_WAIT_MS
+from .job_runs import add_to_job_log, read_job_log
+
+UNDECIDED = (
+    "the nodes of this step cannot agree on its run, because the runs directory is not known to be shared or "
+    "did not respond. It may overwrite an earlier step. Put rankzero run in front of each srun."
+)
+
+
+def needs_decision(env: Mapping[str, str], step: str, events: Sequence[Mapping[str, Any]]) -> bool:
+    is_on_all_nodes = env.get("SLURM_STEP_NUM_NODES") == env.get("SLURM_JOB_NUM_NODES")
+    return bool(step) and (step != "0" or not is_on_all_nodes or any("decided" in one for one in events))
+
+
+def await_decision(env: Mapping[str, str], path: str, claim: Mapping[str, Any], launch_id: str) -> bool:
+    """The first rank on each node asks. Returns False to that rank if there is no answer."""
+    directory, until = env["RANKZERO_STEPS"], time.monotonic() + STEP_WAIT_MS / 1000
+    launch, is_first = claim["launch"], claim["claim"] == launch_id
+    if not directory.startswith("/"):
+        return not is_first
+    if is_first:
+        request = "--step=" + json.dumps([path, launch, directory, launch_id])
+        with suppress(Exception):
+            ask(["env", "NODE_OPTIONS=", *(cli_of(env) or ["rankzero"]), "attach", request], STEP_WAIT_MS)
+    while not any(event.get("decided") == launch_id for event in read_job_log(path, launch)):
+        if is_first or time.monotonic() >= until:
+            add_to_job_log(path, {"launch": launch, "decided": launch_id, "decision": None})
+            return False
+        time.sleep(JOB_LOG_POLL_MS / 1000)
+    return True
