@@ -9,6 +9,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { createServer, type AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { kill, until } from '../scenario/harness.ts'
+import type { Hosts } from '../setup/netns.ts'
 
 const UP_MS_MAX = 60_000
 /** Between SIGTERM and SIGKILL when a step is cancelled (s); Slurm's own default is 30. */
@@ -31,9 +32,10 @@ const freePort = (): Promise<number> =>
     server.on('error', fail)
   })
 
-const configuration = (dir: string, [control, first, second]: number[]): string => `
+const LOCAL = 'NodeHostname=localhost NodeAddr=127.0.0.1'
+const configuration = (dir: string, [control, ...ports]: number[], names: string[], net?: Hosts): string => `
 ClusterName=rankzero
-SlurmctldHost=localhost(127.0.0.1)
+SlurmctldHost=${net?.name(0) ?? 'localhost(127.0.0.1)'}
 SlurmctldPort=${control}
 SlurmUser=root
 SlurmdUser=root
@@ -58,12 +60,12 @@ SlurmctldLogFile=${dir}/slurmctld.log
 SlurmdSpoolDir=${dir}/%n
 SlurmdLogFile=${dir}/%n.log
 SlurmdPidFile=${dir}/%n.pid
-NodeName=n1 NodeHostname=localhost NodeAddr=127.0.0.1 Port=${first} CPUs=4 RealMemory=2000
-NodeName=n2 NodeHostname=localhost NodeAddr=127.0.0.1 Port=${second} CPUs=4 RealMemory=2000
+${names.map((name, i) => `NodeName=${name} ${net ? '' : LOCAL} Port=${ports[i]} CPUs=4 RealMemory=2000`)
+    .join('\n')}
 PreemptType=preempt/partition_prio
 PreemptMode=CANCEL
-PartitionName=lab Nodes=n1,n2 Default=YES MaxTime=10 State=UP OverSubscribe=YES PriorityTier=1
-PartitionName=urgent Nodes=n1,n2 MaxTime=10 State=UP PriorityTier=10
+PartitionName=lab Nodes=${names} Default=YES MaxTime=10 State=UP OverSubscribe=YES PriorityTier=1
+PartitionName=urgent Nodes=${names} MaxTime=10 State=UP PriorityTier=10
 `
 
 function startMunge(dir: string): void {
@@ -82,15 +84,17 @@ function run(env: NodeJS.ProcessEnv, ...argv: string[]): string {
   return done.stdout.trim()
 }
 
-export async function slurm(): Promise<Slurm> {
+/** With `net`, the nodes are its hosts h0 and h1, and the first has the controller. */
+export async function slurm(net?: Hosts): Promise<Slurm> {
+  const names = net ? [net.name(0), net.name(1)] : ['n1', 'n2']
   // In /tmp itself: the path of a socket has a hundred characters at most.
   const dir = mkdtempSync('/tmp/rz-slurm-')
   mkdirSync(join(dir, 'state'))
   const ports = await Promise.all([freePort(), freePort(), freePort()])
-  writeFileSync(join(dir, 'slurm.conf'), configuration(dir, ports))
+  writeFileSync(join(dir, 'slurm.conf'), configuration(dir, ports, names, net))
   const env = { ...process.env, SLURM_CONF: join(dir, 'slurm.conf') }
-  const ask = (...argv: string[]): string => run(env, ...argv)
-  const pidFiles = ['n1.pid', 'n2.pid', 'slurmctld.pid', 'munge/pid']
+  const ask = (...argv: string[]): string => run(env, ...net?.enter(0) ?? [], ...argv)
+  const pidFiles = [...names.map((name) => `${name}.pid`), 'slurmctld.pid', 'munge/pid']
   const dispose = async (): Promise<void> => {
     try {
       ask('scancel', '--user=root')
@@ -105,8 +109,7 @@ export async function slurm(): Promise<Slurm> {
   try {
     startMunge(dir)
     ask('slurmctld', '-i')
-    ask('slurmd', '-N', 'n1')
-    ask('slurmd', '-N', 'n2')
+    for (const [i, name] of names.entries()) run(env, ...net?.enter(i) ?? [], 'slurmd', '-N', name)
     const idle = (): string => ask('sinfo', '--noheader', '--states=idle', '--format=%D')
     await until('two idle nodes', UP_MS_MAX, () => idle() === '2')
   } catch (error) {

@@ -39,6 +39,8 @@ export interface Hosts {
   alias(name: string, i: number): void
   /** Runs a program on host i. Its pid is the program's own, the same inside and outside. */
   start(i: number, argv: string[], env?: NodeJS.ProcessEnv, cwd?: string): Started
+  /** The words that run a command on host i. */
+  enter(i: number): string[]
   /** Takes the host's cable out: `carrier` = the host sees it, `silent` = packets just vanish. */
   cut(i: number, how?: 'carrier' | 'silent'): void
   heal(i: number): void
@@ -126,6 +128,7 @@ export async function hosts(count: number): Promise<Hosts> {
     },
     start: (i, argv, env = process.env, cwd = files) =>
       begin(inside(machines[i]!, ...argv), { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] }),
+    enter: (i) => inside(machines[i]!),
     cut: (i, how = 'carrier') => link('set', `v${i}`, ...(how === 'carrier' ? ['down'] : ['nomaster'])),
     heal: (i) => link('set', `v${i}`, 'up', 'master', 'br0'),
     lose: (i) => {
