@@ -102,7 +102,8 @@ describe('the part of a supervisor', () => {
     expect(all[0]).toEqual({
       kind: 'join', meeting, head: 'here', wide: false, reusable: false, isNodeZero: true, supervisors: 4,
     })
-    expect(all.slice(1)).toEqual(all.slice(1).map(() => ({ ...all[0], head: 'away' })))
+    expect(all.slice(1))
+      .toEqual(all.slice(1).map(() => ({ ...all[0], head: 'away', isNodeZero: undefined })))
     expect(part('python x.py', ompi(0, 4, 2))).toMatchObject({ wide: true })
   })
 
