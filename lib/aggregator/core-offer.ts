@@ -16,6 +16,8 @@ export class Offer {
   until = Infinity
   /** How many of its ranks are on other nodes. */
   missing = 0
+  /** As in the supervisor's event. */
+  decision: string | undefined
   readonly #openedAt: number
   readonly #admitted = new Map<string, Peer & { host: string; at: number }>()
 

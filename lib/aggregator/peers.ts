@@ -43,6 +43,7 @@ export class PeerOffers implements Part {
       const known = this.#listeners.get(event.rendezvous)
       const offer = known?.offer.since === event.since ? known.offer : new Offer(event.since, now)
       Object.assign(offer, { missing: event.missing, until: event.until ?? Infinity })
+      offer.decision ??= event.decision
       this.#listeners.set(event.rendezvous, Object.assign(known ?? {}, { offer, instance }))
       if (known === undefined) this.#listen(event.rendezvous).catch(this.#report)
     }
@@ -116,7 +117,12 @@ export class PeerOffers implements Part {
       const offer = this.#run.session.closing ? undefined : this.#listeners.get(meeting)?.offer
       const isAsked = type === 'HELLO' && body.meeting === meeting
       if (isAsked && body.peer && offer?.admits(body.host, body.peer, this.#run.clock())) {
-        return encodeFrame('REDIRECT', 0, { host, port, run })
+        return encodeFrame('REDIRECT', 0, {
+          host,
+          port,
+          run,
+          ...(offer.decision && { decision: offer.decision }),
+        })
       }
     } catch {
       // It is refused like any other stranger.

@@ -10,8 +10,15 @@ import { monotonicMs, sleep, wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { isRunning } from '../base/platform.ts'
 import { say } from '../base/terminal.ts'
-import { addToJobLog, nodesScope, readJobLog, sizeOfJobLog, type NodeLine } from '../journal/job-runs.ts'
-import type { NodeClaim } from '../rank/index.ts'
+import {
+  addToJobLog,
+  nodesScope,
+  readJobLog,
+  sizeOfJobLog,
+  type JobLine,
+  type NodeLine,
+} from '../journal/job-runs.ts'
+import { place as placeClaims, type Decision, type NodeClaim } from '../rank/index.ts'
 import type { SupervisorEvent } from '../record/index.ts'
 import { callAttach } from './call-attach.ts'
 import type { DaemonPlace } from './daemons.ts'
@@ -59,6 +66,7 @@ export class Peers implements RunLog {
   #size = 0
   #launch: NodeLaunch | null = null
   #offered: NodeLaunch | null = null
+  #decision: Decision | null | undefined
   #search: { abort: AbortController; at: number } | null = null
   /** Since when ranks of this node have had no run. */
   #waitingSince: number | null = null
@@ -128,11 +136,17 @@ export class Peers implements RunLog {
     if (claims.some(({ isHead }) => isHead)) this.#useOwnRun()
     if (needsDeclaration) return
     if (!this.#isSettled && this.#search?.at !== launch.at) this.#findHead(launch)
+    if (!launch.isHead || launch.ranks >= launch.world || this.#exit !== null) return
     const isOffered = before?.isHead === true && before.at === launch.at
-    if (!launch.isHead || isOffered || launch.ranks >= launch.world || this.#exit !== null) return
-    this.#withdraw()
+    if (isOffered && this.#decision !== undefined) return
+    const pids = claims.filter(({ at }) => at >= launch.at).map(({ pid }) => pid)
+    this.#decision = decisionOf(readJobLog(path, mark), pids)
+    if (isOffered && this.#decision === undefined) return
+    if (!isOffered) this.#withdraw()
     this.#offered = launch
-    this.note({ type: 'offer', rendezvous: launch.rendezvous, since: launch.at, missing: missingIn(launch) })
+    const { rendezvous, at: since } = launch
+    const decided = this.#decision === undefined ? {} : { decision: JSON.stringify(this.#decision) }
+    this.note({ type: 'offer', rendezvous, since, missing: missingIn(launch), ...decided })
   }
 
   #withdraw(): void {
@@ -209,10 +223,24 @@ export class Peers implements RunLog {
   }
 }
 
+/**
+ * The head's placement of the launch with these `pids`, for peers that have missed an earlier one.
+ * Null if no earlier launch has logged, and undefined until one of its ranks calls `init()`.
+ */
+function decisionOf(events: readonly JobLine[], pids: readonly number[]): Decision | null | undefined {
+  const claims = events.filter((one) => 'home' in one).filter(({ role, under }) => !role && !under)
+  const own = claims.find(({ pid }) => pids.includes(pid))
+  if (own === claims[0]) return null
+  const placed = own && placeClaims(events).get(own.claim)
+  if (placed === undefined) return undefined
+  const { base, verdict, followsTraining, labels } = placed
+  return { base, verdict, followsTraining, labels, order: 0 }
+}
+
 const missingIn = ({ world, ranks }: NodeLaunch): number => world - ranks
 
 /** Another rendezvous ID, or another process with a known rank, begins the next launch. */
-function newestLaunch(claims: readonly (NodeClaim & { at: number })[]): NodeLaunch | null {
+export function newestLaunch(claims: readonly (NodeClaim & { at: number })[]): NodeLaunch | null {
   const byRank = new Map<number, NodeClaim>()
   let first = claims[0]
   for (const claim of claims) {

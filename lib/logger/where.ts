@@ -11,7 +11,7 @@ import {
 } from '../rank/index.ts'
 import { present } from '../base/assert.ts'
 import { isSupervised } from './facts.ts'
-import { awaitDecision, needsDecision, UNDECIDED } from './slurm-step.ts'
+import { awaitDecision, hasMissedLaunch, needsDecision, UNANSWERED, UNDECIDED } from './decision.ts'
 
 const LABELS = {
   project: ['RANKZERO_PROJECT', 'COMET_PROJECT_NAME', 'MLFLOW_EXPERIMENT_NAME'],
@@ -199,8 +199,11 @@ function decide({ env, say }: Caller, path: string, claim: LoggedClaim): Placeme
   }
   const isLogged = events.some((event) => 'home' in event && event.claim === claim.claim)
   const alone = present(place(isLogged ? events : [...events, mine]).get(claim.claim), 'each claim is placed')
-  if (!isLogged || alone.verdict === 'key' || !needsDecision(env, claim, events)) return alone
-  if (!awaitDecision(env, path, claim, alone.launchId) && claim.step !== '0') say(UNDECIDED)
+  if (!isLogged || alone.verdict === 'key') return alone
+  if (!needsDecision(env, claim, events) && !hasMissedLaunch(path, claim, events)) return alone
+  if (!awaitDecision(env, path, claim, alone.launchId) && claim.step !== '0') {
+    say(claim.step ? UNDECIDED : UNANSWERED)
+  }
   return place(readJobLog<JobLine>(path, claim.launch)).get(claim.claim) ?? alone
 }
 

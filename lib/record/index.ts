@@ -184,8 +184,11 @@ export type SupervisorEvent =
   }
   /** Its script logs to another run, so this job has no part in how the run ended. */
   | { type: 'withdrawn' }
-  /** Undeclared nodes have `missing` ranks of a launch. It is repeated with `until` when the launch ends. */
-  | { type: 'offer'; rendezvous: string; since: number; until?: number; missing: number }
+  /**
+   * Undeclared nodes have `missing` ranks of a launch. It is repeated with the JSON of its `decision` once
+   * that is known, and with `until` when the launch ends.
+   */
+  | { type: 'offer'; rendezvous: string; since: number; until?: number; missing: number; decision?: string }
   /** The probe or a `--take` plugin failed to load. A Python logger records this too, with its rank. */
   | { type: 'check-off'; check: string; reason: string; rank?: number }
   /** `by`: what the batch system says of it. */

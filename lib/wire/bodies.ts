@@ -300,6 +300,7 @@ const redirect = z.object({
   meeting: z.optional(id),
   /** The answer to HELLO's `peer`. */
   run: z.optional(text),
+  decision: z.optional(text),
   replayed,
 })
 

@@ -96,8 +96,11 @@ describe('pods with only the variables of JAX', () => {
     expect(headCandidates(pod(1), me)).toEqual({ candidates: ['job-node-0-0.job'] })
     const head = part(train, pod(0))
     expect(head).toMatchObject({ kind: 'join', head: 'here', wide: true, supervisors: 2 })
-    expect(part(train, pod(1), false, { ...facts, bootId: 'other' }))
-      .toEqual({ ...head, head: 'away', isNodeZero: undefined })
+    expect(part(train, pod(1), false, { ...facts, bootId: 'other' })).toEqual({
+      ...head,
+      head: 'away',
+      isNodeZero: undefined,
+    })
     expect(part(train, pod(0, 'other-node-0-0.other:29500'))).not.toEqual(head)
   })
 

@@ -26,6 +26,20 @@ describe('undeclared nodes', () => {
     },
   )
 
+  it.for(['rank 0', 'no rank'])('agree after a launch in which %s logs', async (who, context) => {
+    const nodes = await TwoNodes.make(context, 'separate disks')
+    const logs = `if "rank " + os.environ["RANK"] == "${who}": rankzero.init(name="a").log({"loss": 0})`
+    nodes.write('first.py', `import os, rankzero, time\n${logs}\ntime.sleep(1)`)
+    // A launcher would keep the nodes in step.
+    const barrier = (name: string) =>
+      `touch ${name}$NODE; until [ -e ${name}0 -a -e ${name}1 ]; do sleep 0.1; done`
+    const stages = [`${BY_HAND} python first.py`, `${JOB} b`, `${JOB} c`]
+    await nodes.ok(
+      ...nodes.onBoth(wrapped(stages.map((one, n) => `${barrier(`at${n}`)}; ${one}`).join('; '))),
+    )
+    await nodes.expectRuns(...(who === 'rank 0' ? [{ name: 'a' }] : []), training('b'), training('c'))
+  })
+
   it('share them on one host too', async (context) => {
     const nodes = await TwoNodes.make(context)
     await nodes.ok(...[0, 1].map((n) => nodes.on(0, `NODE=${n} ${wrapped(`${JOB} a --then b`)}`)))

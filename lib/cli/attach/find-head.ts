@@ -5,16 +5,19 @@ import { ask, question } from '../../agent/discovery/ask.ts'
 import { signpostPorts } from '../../agent/discovery/core-signpost.ts'
 import { Names } from '../../agent/discovery/names.ts'
 import { RECONNECT_MS_MAX, RECONNECT_MS_MIN, SCAN_INTERVAL_MS } from '../../agent/limits.ts'
+import { present } from '../../base/assert.ts'
 import { sleep, wallMs } from '../../base/clock.ts'
 import { isRunning } from '../../base/platform.ts'
-import type { FoundHead, NodeLaunch } from '../../launch/peers.ts'
+import { addToJobLog, nodesScope, readJobLog, type NodeLine } from '../../journal/job-runs.ts'
+import { newestLaunch, type FoundHead, type NodeLaunch } from '../../launch/peers.ts'
 import { writeJson } from '../../ledger/json-file.ts'
 import { readShared } from '../../lock/meeting.ts'
 import { unusedPath, type Unused } from '../../lock/resume.ts'
-import { parseHost } from '../../rank/index.ts'
+import { parseHost, type Decision } from '../../rank/index.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import { readKeys } from '../../transport/index.ts'
 import { encodeFrame } from '../../wire/index.ts'
+import type { StepRequest } from './step.ts'
 
 interface Search {
   launch: NodeLaunch
@@ -26,7 +29,43 @@ interface Search {
 
 type Address = [host: string, port: number, secretFile: string]
 
+type Answer = FoundHead & { decision?: string | undefined }
+
 export async function findHead(search: Search): Promise<FoundHead> {
+  const { run, isSameHost } = await askUntil(search, (found) => found.run !== basename(search.own))
+  try {
+    writeJson(unusedPath(search.own), { joined: run, role: DEFAULT_ROLE } satisfies Unused)
+  } catch {
+    // The empty run stays.
+  }
+  return { run, isSameHost }
+}
+
+/** Adds the head's decision to the job's log, where the ranks of this node wait for it. */
+export async function followHead(
+  [path, mark, , decided]: StepRequest,
+  search: Omit<Search, 'launch'>,
+): Promise<FoundHead> {
+  const lines = readJobLog<NodeLine>(path, nodesScope(mark))
+  const launch = present(
+    newestLaunch(lines.filter((one) => 'at' in one)),
+    'the caller has reported its launch',
+  )
+  const joined = lines.find((one) => 'run' in one)?.run
+  const found = await askUntil(
+    { ...search, launch },
+    (one) => one.run === joined && one.decision !== undefined,
+  )
+  const decision = JSON.parse(found.decision ?? 'null') as Decision | null
+  const mine = readJobLog(path, mark)
+    .filter((one) => 'home' in one)
+    .find(({ claim }) => claim === decided)
+  if (decision && decision.base === mine?.root) decision.base = mine.home
+  addToJobLog(path, { launch: mark, decided, decision })
+  return found
+}
+
+async function askUntil(search: Search, accepts: (answer: Answer) => boolean): Promise<Answer> {
   const [{ launch, own }, names, supervisor] = [search, new Names(), process.ppid]
   let endedAt = Infinity
   setInterval(() => {
@@ -48,20 +87,14 @@ export async function findHead(search: Search): Promise<FoundHead> {
         endedAgo: ago(endedAt),
       },
     })
-  const askAt = async ([host, port, secretFile]: Address): Promise<FoundHead> => {
+  const askAt = async ([host, port, secretFile]: Address): Promise<Answer> => {
     const told = await ask({ host, port, keys: readKeys(secretFile) }, hello)
     if (told.type !== 'REDIRECT' || told.body.run === undefined) throw new Error('not admitted')
-    return { run: told.body.run, isSameHost: told.body.host === hostname() }
+    return { run: told.body.run, isSameHost: told.body.host === hostname(), decision: told.body.decision }
   }
   for (; ; await sleep(Math.min(RECONNECT_MS_MAX, RECONNECT_MS_MIN + ago(launch.at) / 10))) {
     const found = await Promise.any(addressesOf(search, names).map(askAt)).catch(() => null)
-    if (found === null || found.run === basename(own)) continue
-    try {
-      writeJson(unusedPath(own), { joined: found.run, role: DEFAULT_ROLE } satisfies Unused)
-    } catch {
-      // The empty run stays.
-    }
-    return found
+    if (found !== null && accepts(found)) return found
   }
 }
 

@@ -12,7 +12,7 @@ import { decideStep, launchKey, type StepRecord } from '../../rank/steps.ts'
 import { ATTACH_POLL_MS, STEP_DECIDER_MS, STEP_REPORTS_MS } from '../limits.ts'
 import { createOnce } from './exclusive.ts'
 
-/** The job's log, the supervisor's mark, the shared directory, and the first claim of the launch. */
+/** The job's log, the supervisor's mark, the shared directory (empty on a peer), and the first claim. */
 export type StepRequest = [path: string, mark: string, dir: string, claim: string]
 
 /** Adds the decision to the job's log, where the ranks of this node wait for it. */

@@ -107,13 +107,15 @@ async function answer(argv: readonly string[]): Promise<object> {
   const unused = text(flags, 'discard')
   if (unused !== null) return { kept: await discardUnused(unused) }
   const step = parseJson<StepRequest>(text(flags, 'step') ?? '')
-  if (step !== null) return placeStep(step)
+  if (step?.[2]) return placeStep(step)
   sources.layers = readConfig(process.env).layers
   const launch = parseJson<NodeLaunch>(text(flags, 'find-head') ?? '')
-  if (launch === null) return attachAsHead(flags)
-  const own = join(setting(flags, 'dir'), text(flags, 'of') ?? '')
-  const { findHead } = await import('../attach/find-head.ts')
-  return findHead({ launch, own, secretFile: setting(flags, 'secretFile'), head: setting(flags, 'head') })
+  const request = launch ?? step
+  if (request === null) return attachAsHead(flags)
+  const own = join(setting(flags, 'dir'), text(flags, 'of') ?? process.env['RANKZERO_RUN'] ?? '')
+  const { findHead, followHead } = await import('../attach/find-head.ts')
+  const search = { own, secretFile: setting(flags, 'secretFile'), head: setting(flags, 'head') }
+  return Array.isArray(request) ? followHead(request, search) : findHead({ ...search, launch: request })
 }
 
 /** The ranks of a peer (logger/peers.ts) must get the answer of the head's, so they ask under its ID. */

@@ -6,6 +6,7 @@ from .._base.messages import say_line
 from .._base.process import Facts, is_running
 from .claim import command_digests, start_of, step_of
 from .command import RAY, command_words, spawner_pid
+from .decision import UNANSWERED, UNDECIDED, await_decision, has_missed_launch, needs_decision
 from .detect import DEFAULT_ROLE, SINGLE, Identity, Owner, identify, task_of
 from .job import later_meeting, named_of, part_of, program_base, trial_base
 from .job_runs import add_to_job_log, job_runs_path, read_job_log
@@ -14,7 +15,6 @@ from .placement import Placement, place
 from .program import describe_program
 from .rendezvous import Meeting, is_alone, launched_by, meeting_id, meeting_of_role
 from .role import is_separate_from
-from .slurm_step import UNDECIDED, await_decision, needs_decision
 from .supervisor_env import MARK, is_supervised
 
 LABELS = {
@@ -206,10 +206,12 @@ def _decide(env: Mapping[str, str], path: str, claim: Dict[str, Any]) -> Placeme
         events = read_job_log(path, claim["launch"])
     is_logged = any(event.get("claim") == claim["claim"] for event in events)
     alone = place(events if is_logged else [*events, mine])[claim["claim"]]
-    if not is_logged or alone.verdict == "key" or not needs_decision(env, claim["step"], events):
+    if not is_logged or alone.verdict == "key":
+        return alone
+    if not needs_decision(env, claim["step"], events) and not has_missed_launch(path, claim, events):
         return alone
     if not await_decision(env, path, claim, alone.launch_id) and claim["step"] != "0":
-        say_line(claim["rank"], UNDECIDED)
+        say_line(claim["rank"], UNDECIDED if claim["step"] else UNANSWERED)
     return place(read_job_log(path, claim["launch"])).get(claim["claim"], alone)
 
 

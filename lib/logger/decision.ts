@@ -1,13 +1,32 @@
-/** Waits for the decision that all nodes of a Slurm step share (cli/attach/step.ts). */
+/** Waits for the decision that all nodes of a launch share (step.ts and find-head.ts in cli/attach). */
 import { monotonicMs, sleepSync } from '../base/clock.ts'
 import { askSync, parseJson } from '../base/subprocess.ts'
-import { addToJobLog, readJobLog, type JobLine, type LoggedClaim } from '../journal/job-runs.ts'
+import {
+  addToJobLog,
+  nodesScope,
+  readJobLog,
+  type JobLine,
+  type LoggedClaim,
+  type NodeLine,
+} from '../journal/job-runs.ts'
 import type { Env } from '../rank/index.ts'
 import { JOB_LOG_POLL_MS, STEP_WAIT_MS } from './limits.ts'
 
 export const UNDECIDED =
   'the nodes of this step cannot agree on its run, because the runs directory is not known to be shared or ' +
   'did not respond. It may overwrite an earlier step. Put rankzero run in front of each srun.'
+
+export const UNANSWERED =
+  'this node did not log in an earlier launch, and rank 0 has not named the run of this one. Its values may ' +
+  'go to an earlier run. Put rankzero run in front of each launcher.'
+
+/** Whether this rank of a peer has run before without `init()`, so the head may know more launches. */
+export function hasMissedLaunch(path: string, mine: LoggedClaim, events: readonly JobLine[]): boolean {
+  if (!mine.root || mine.root === mine.home || mine.role || mine.under) return false
+  const known = new Set(events.flatMap((one) => ('home' in one ? one.pid : [])))
+  const lines = readJobLog<NodeLine>(path, nodesScope(mine.launch)).filter((one) => 'at' in one)
+  return lines.some(({ rank, pid }) => rank === mine.rank && !known.has(pid))
+}
 
 /** A first step on all nodes has nothing to agree on, so it never waits for the shared directory. */
 export function needsDecision(env: Env, { step }: LoggedClaim, events: readonly JobLine[]): boolean {
@@ -19,12 +38,12 @@ export function needsDecision(env: Env, { step }: LoggedClaim, events: readonly 
 export function awaitDecision(
   env: Env,
   path: string,
-  { claim, launch }: LoggedClaim,
+  { claim, launch, step }: LoggedClaim,
   launchId: string,
 ): boolean {
-  const [dir = '', until] = [env.RANKZERO_STEPS, monotonicMs() + STEP_WAIT_MS]
+  const [dir = '', until] = [step ? env.RANKZERO_STEPS : '', monotonicMs() + STEP_WAIT_MS]
   const isFirst = claim === launchId
-  if (!dir.startsWith('/')) return !isFirst
+  if (step && !dir.startsWith('/')) return !isFirst
   if (isFirst) {
     const request = `--step=${JSON.stringify([path, launch, dir, claim])}`
     const cli = parseJson<string[]>(env.RANKZERO_CLI ?? '') ?? ['rankzero']

@@ -1,4 +1,4 @@
-"""Waits for the decision that all nodes of a Slurm step share. A port of lib/logger/slurm-step.ts."""
+"""Waits for the decision that all nodes of a launch share. A port of lib/logger/decision.ts."""
 
 import json
 import time
@@ -14,6 +14,18 @@ UNDECIDED = (
     "the nodes of this step cannot agree on its run, because the runs directory is not known to be shared or "
     "did not respond. It may overwrite an earlier step. Put rankzero run in front of each srun."
 )
+UNANSWERED = (
+    "this node did not log in an earlier launch, and rank 0 has not named the run of this one. Its values "
+    "may go to an earlier run. Put rankzero run in front of each launcher."
+)
+
+
+def has_missed_launch(path: str, mine: Mapping[str, Any], events: Sequence[Mapping[str, Any]]) -> bool:
+    if mine["root"] in ("", mine["home"]) or mine["role"] or mine["under"]:
+        return False
+    known = {one["pid"] for one in events if "home" in one}
+    lines = read_job_log(path, mine["launch"] + " nodes")
+    return any(one.get("rank") == mine["rank"] and one["pid"] not in known for one in lines)
 
 
 def needs_decision(env: Mapping[str, str], step: str, events: Sequence[Mapping[str, Any]]) -> bool:
@@ -23,9 +35,9 @@ def needs_decision(env: Mapping[str, str], step: str, events: Sequence[Mapping[s
 
 def await_decision(env: Mapping[str, str], path: str, claim: Mapping[str, Any], launch_id: str) -> bool:
     """The first rank on each node asks. Returns False to that rank if there is no answer."""
-    directory, until = env["RANKZERO_STEPS"], time.monotonic() + STEP_WAIT_MS / 1000
+    directory, until = env["RANKZERO_STEPS"] if claim["step"] else "", time.monotonic() + STEP_WAIT_MS / 1000
     launch, is_first = claim["launch"], claim["claim"] == launch_id
-    if not directory.startswith("/"):
+    if claim["step"] and not directory.startswith("/"):
         return not is_first
     if is_first:
         request = "--step=" + json.dumps([path, launch, directory, launch_id])
