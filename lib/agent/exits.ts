@@ -9,7 +9,7 @@ import { wallMs } from '../base/clock.ts'
 import { printable } from '../base/printable.ts'
 import { ExitMark } from '../journal/exit-mark.ts'
 import { procStart } from '../journal/index.ts'
-import { UploadWait } from '../journal/uploads.ts'
+import { UploadWait, waitsForUploads } from '../journal/uploads.ts'
 import { readJson } from '../ledger/json-file.ts'
 import { EXIT_REMOTE_POLL_MS, EXIT_REPORT_MS } from './limits.ts'
 import { artifactReport } from '../record/artifact-report.ts'
@@ -43,6 +43,7 @@ interface Waiter {
   mark: ExitMark
   origin: Origin
   hasFailed: boolean
+  mayUpload: boolean
   /** Run directory. */
   dir: string
   isAggregatorLocal: boolean
@@ -80,7 +81,8 @@ export class Exits {
     if (!mark.isAnnounced) return mark.close()
     mark.beat(wallMs())
     const isAggregatorLocal = this.#options.uplink.isLocal
-    this.#waiters.add({ mark, origin, hasFailed: departure?.exit !== 0, dir, isAggregatorLocal })
+    const [hasFailed, mayUpload] = [departure?.exit !== 0, waitsForUploads(departure?.exit)]
+    this.#waiters.add({ mark, origin, hasFailed, mayUpload, dir, isAggregatorLocal })
     this.isOver = false
   }
 
@@ -91,7 +93,7 @@ export class Exits {
     for (const waiter of this.#waiters) {
       const { mark, origin, isAggregatorLocal } = waiter
       const since = mark.exitingSince
-      if (this.#options.isUploading() && !waiter.hasFailed) {
+      if (this.#options.isUploading() && waiter.mayUpload) {
         mark.beat(wallMs())
         continue
       }
@@ -149,10 +151,10 @@ export class Exits {
   }
 
   /** A trainer that reaches its exit timeout hears nothing more, so problems are passed on just before. */
-  #timeoutReport({ mark, dir, isAggregatorLocal, hasFailed }: Waiter): string[] {
+  #timeoutReport({ mark, dir, isAggregatorLocal, mayUpload }: Waiter): string[] {
     const { exitTimeoutMs } = this.#options
     if (mark.exitingSince === null) return []
-    const extendedMs = hasFailed ? -Infinity : this.#uploadWait.look([this.#options.uploads])
+    const extendedMs = mayUpload ? this.#uploadWait.look([this.#options.uploads]) : -Infinity
     const leftMs = Math.max(mark.exitingSince + exitTimeoutMs - wallMs(), extendedMs)
     const isDue = isAggregatorLocal && leftMs < Math.min(EXIT_REPORT_MS, exitTimeoutMs / 4)
     const status = isDue ? readStatus(dir) : null

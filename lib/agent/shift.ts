@@ -11,7 +11,6 @@ import { greatest, least } from '../base/extremes.ts'
 import type { Storer } from '../artifact/storer.ts'
 import { wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
-import { UPLOAD_STALL_MS } from '../base/limits.ts'
 import { markApart, pendingDirs, shmDir, type JournalReader } from '../journal/index.ts'
 import { postNotice } from '../journal/notices.ts'
 import { fileNoticesPath, UploadReport, uploadsPath } from '../journal/uploads.ts'
@@ -34,6 +33,7 @@ import { HeadKeeper, type HeadStart } from './failover/head.ts'
 import type { Notes } from './notes.ts'
 import { Probes } from './probes/probes.ts'
 import { Provenance } from './provenance/provenance.ts'
+import { Questions } from './questions.ts'
 import { Seeker } from './discovery/seek.ts'
 import { Spool } from './spool/spool.ts'
 import { SystemMetrics } from './system/system.ts'
@@ -106,6 +106,7 @@ export class Shift {
   readonly #options: AgentOptions
   readonly #notes: Notes
   readonly #feeds = new Map<InstanceId, Feed>()
+  readonly #questions = new Questions(this.#feeds)
   readonly #deaths = new Deaths()
   readonly #arrivals: Arrivals
   readonly #spool: Spool
@@ -177,6 +178,8 @@ export class Shift {
     this.#uplink = new Uplink({
       get meeting() { return head() }, get run() { return seeker.joins ?? run }, seeker, feeds, notes, probes,
       courier, welcomed: (body) => this.#welcomed(body),
+      questions: this.#questions,
+      isStoring: (at) => this.#owned().some((one) => this.#artifacts.isAwaited(one, at)),
       done: (feed) => this.#remove(feed),
       freed: () => this.#drain.resume(this.#now()),
     })
@@ -297,8 +300,8 @@ export class Shift {
     const isLogging = this.#owned().some((one) => one.origin.role === 'worker' && !one.dead && !one.departure)
     this.#courier.tick(now, isLogging, this.#artifacts.isStoring)
     this.#answerExits(now)
-    const mayUpload = now - (this.#termAt ?? now) < UPLOAD_STALL_MS
-    const verdict = this.#courier.isBusy && mayUpload ? 'stay' : this.#verdict(now)
+    this.#questions.release(this.#uplink.core.live)
+    const verdict = this.#courier.isBusy ? 'stay' : this.#verdict(now)
     if (verdict !== 'stay') this.#leave(now)
     return verdict
   }
@@ -310,6 +313,7 @@ export class Shift {
     this.#job.publishLog()
     this.#seeker.run = this.#owned().findLast(({ origin }) => origin.run !== null)?.origin.run ?? null
     this.#uplink.seek(now)
+    if (this.#owned().map((feed) => this.#questions.read(feed)).includes(true)) this.#uplink.beatNow(now)
     this.#uplink.tick(now)
     const { core } = this.#uplink
     const wanted = this.#owned().filter((feed) =>
@@ -415,14 +419,15 @@ export class Shift {
   #verdict(now: number): 'stay' | 'done' | 'left' {
     const feeds = this.#owned()
     const { core } = this.#uplink
-    this.#emptySince = feeds.length + this.#exits.count > 0 ? null : this.#emptySince ?? now
+    const waiting = this.#exits.count + this.#questions.count
+    this.#emptySince = feeds.length + waiting > 0 ? null : this.#emptySince ?? now
     this.#orphanedSince = feeds.every((feed) => feed.dead) ? this.#orphanedSince ?? now : null
     const progressAt = [this.#seeker.replayAt, this.#job.progressAt(), ...feeds.map((one) => one.progressAt)]
     this.#progressAt = greatest(progressAt, Math.max(this.#progressAt, this.#artifacts.progressAt))
     if (this.#courier.progressAt > this.#progressAt) this.#progressAt = this.#courier.progressAt
     return mayLeave({
       // In a job of several nodes, others may still need our signpost.
-      isAllOver: (this.#isCommandOver || this.#exits.isOver) && this.#feeds.size + this.#exits.count === 0
+      isAllOver: (this.#isCommandOver || this.#exits.isOver) && this.#feeds.size + waiting === 0
         && !this.#seeker.several,
       now, open: feeds.length, emptySince: this.#emptySince, orphanedSince: this.#orphanedSince,
       refused: core.refused || feeds.every((feed) =>
@@ -508,6 +513,7 @@ export class Shift {
   #close(): void {
     this.#courier.close()
     this.#exits.close()
+    this.#questions.close()
     this.#system.close()
     this.#uplink.close()
     this.#seeker.close()

@@ -62,6 +62,7 @@ class Aggregator {
   readonly #pulse = new Pulse(TICK_REST_MS, TICK_IDLE_MS, () => this.#tick())
   readonly #report: (restMs: number) => void
   #recordsSinceTick = 0
+  #signals = 0
 
   constructor(run: ServedRun, ears: Ears) {
     this.#run = run
@@ -83,7 +84,9 @@ class Aggregator {
 
   /** This process exits, but the run goes on: a successor, or `sync`, continues from the ledger. */
   readonly #handOver = (): void => {
-    const { committer, parts, life } = this.#run
+    const { committer, parts, life, session, won, options } = this.#run
+    // No successor would continue the last uploads of a run. They end by themselves if nothing moves.
+    if (won.uploader && session.closing && !options.closing && this.#signals++ === 0) return
     committer.flush()
     void parts.flush().then(() => life.stop(0))
   }

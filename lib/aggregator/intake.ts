@@ -18,6 +18,7 @@ import {
   type Hello,
   type Skip,
 } from '../wire/index.ts'
+import type { Answers } from './answers.ts'
 import type { Committer } from './commit.ts'
 import { admit } from './core-admit.ts'
 import { Agents } from './core-agents.ts'
@@ -53,6 +54,7 @@ export interface Served {
   /** Absent if diagnosis is turned off. */
   diagnosis?: Diagnosis | undefined
   files?: NodeFiles
+  answers?: Answers
   /** A trainer waits at its exit for the end of the run. */
   requestEnd?: (endAfter: EndRequest) => void
 }
@@ -135,7 +137,11 @@ export class Intake {
       const rejected = conflicts.length === 0 ? {} : { conflicts }
       const replies = probes && this.served.diagnosis?.observe(probes, now, offset ?? 0)
       const probed = { ...replies && { probes: replies }, ...news && { versions: news } }
-      reply('BEAT', { sentAt, now, state: this.served.state(), ...open, ...rejected, ...probed })
+      const { questions, isStoring = false } = frame.body
+      const beat = { sentAt, now, state: this.served.state() }
+      const answers = questions
+        && this.served.answers?.ask(questions, isStoring, (late) => reply('BEAT', { ...beat, answers: late }))
+      reply('BEAT', { ...beat, ...open, ...rejected, ...probed, ...answers && { answers } })
     }
   }
 

@@ -40,8 +40,6 @@ export const SNAPSHOT_PART_MAX = 0.04
 export const SNAPSHOT_REST_MS_MAX = 5000
 /** After a registry that could not take a version, the next try comes so much later (ms). */
 export const ARTIFACT_RETRY_MS = 5000
-/** What a live run needs of the store is kept for it so long (ms) after its head was last there. */
-export const ARTIFACT_LEASE_MS = 24 * 3_600_000
 /** The aggregator removes leftovers of snapshots at most this often (ms). */
 export const SNAPSHOT_CLEAN_MS = 5000
 /** After so many new records per rank, seals do not wait for TICK_REST_MS: an open step takes 300 bytes. */
@@ -90,3 +88,11 @@ export const REPLACEMENT_NOTICE_AFTER_MS = 30_000
 export const PEERS_AFTER_START_MS = 5000
 /** … and this long (ms) after any launch, since their ranks may have called `init()` just before its end. */
 export const PEERS_AFTER_END_MS = 2000
+/** `wait()` gives other ranks this time (ms) to log their shards: the default timeout of a collective. */
+export const OTHER_SHARDS_MS = 600_000
+/** … and only this time if their call has failed, or the caller has logged the same files before. */
+export const LONE_SHARD_MS = 10_000
+/** An upload of ranks that have ended is given up after this time (ms) without progress, if `use()` waits. */
+export const UPLOAD_ABANDONED_MS = 30_000
+/** A job is warned if so many versions of one name have waited for their upload for this time (ms). */
+export const [BACKLOG_VERSIONS, BACKLOG_MS] = [3, 10_000]

@@ -5,7 +5,7 @@ import type { Lifetime } from './lifetime.ts'
 import type { NodeFiles } from './node-files.ts'
 import type { VersionsOptions } from './versions.ts'
 
-export interface PartsContext extends Omit<VersionsOptions, 'endMs'> {
+export interface PartsContext extends Omit<VersionsOptions, 'endMs' | 'isSync' | 'uploaded'> {
   meeting: string
   term: number
   life: Lifetime

@@ -11,6 +11,7 @@ import { findingsOf } from '../query/status/status.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import type { Batch } from '../wire/index.ts'
 import { Announcer } from './announcer.ts'
+import { Answers } from './answers.ts'
 import { Diagnosis } from './diagnosis.ts'
 import { displacedDirectory } from './displaced.ts'
 import { Forking } from './forking.ts'
@@ -29,6 +30,7 @@ export class Parts {
   readonly diagnosis: Diagnosis | undefined
   readonly rewinder: LedgerTask
   readonly versions: Versions
+  readonly answers: Answers
   /** IDs of the findings and notices that a trainer has to print at exit. */
   findingsAtExit: string[] = []
   readonly #context: PartsContext
@@ -39,8 +41,10 @@ export class Parts {
     const { run, dir, state, clock, committer, report, uploader } = context
     const { diagnosis = true, onHang = 'report', endMs } = options
     const history: Notice[] = []
+    const uploaded = (): number => context.outboxes.uploaded + Math.max(0, context.files.progressAt)
     this.#context = context
-    this.versions = new Versions({ ...context, endMs })
+    this.versions = new Versions({ ...context, endMs, isSync: options.closing, uploaded })
+    this.answers = new Answers(context, this.versions)
     this.rewinder = rewinder(context, history)
     // A relay's copy of a run gets a fork's history from the topic.
     if (options.time == null)
@@ -63,6 +67,7 @@ export class Parts {
       redactions(),
       summarizer(context),
       this.versions,
+      this.answers,
       context.files,
       index,
       uploader

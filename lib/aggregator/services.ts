@@ -53,6 +53,7 @@ export function withServices(open: OpenRun): ServedRun {
       apart,
       startedAt,
       ledger: ledger.id,
+      answers: parts.answers,
       forking: parts.forking,
       diagnosis: parts.diagnosis,
       key: () => session.last.key,

@@ -13,7 +13,7 @@ import type { Entry } from '../ledger/index.ts'
 import { sideStreamOf } from '../state/accounting/delivered.ts'
 import type { Batch } from '../wire/index.ts'
 import { admitGuests } from './guests.ts'
-import { CACHE_TRIM_MS, TABLES_MS, UPLOADS_NAMED_MAX } from './limits.ts'
+import { BACKLOG_MS, BACKLOG_VERSIONS, CACHE_TRIM_MS, TABLES_MS, UPLOADS_NAMED_MAX } from './limits.ts'
 import type { AggregatorOptions } from './options.ts'
 import type { Part } from './part.ts'
 import type { PartsContext } from './parts-context.ts'
@@ -29,6 +29,10 @@ export class Storage implements Part {
   #uploaded = 0
   #movedAt = monotonicMs()
   #trimmedAt = -Infinity
+  /** When the uploads last kept up with the checkpoints. */
+  #keptUpAt = monotonicMs()
+  #eventsSeen: number
+  #isStopping = false
 
   /** @param index The last pass of the indexer. */
   constructor(
@@ -43,6 +47,7 @@ export class Storage implements Part {
     this.#keeper = keeper
     this.#report = report
     this.#index = index
+    this.#eventsSeen = context.state.events.length
     rmSync(yieldPath(context.dir), { force: true })
   }
 
@@ -69,6 +74,7 @@ export class Storage implements Part {
     const [now, { outboxes, files }] = [monotonicMs(), this.#context]
     const hasMoved = outboxes.uploaded !== this.#uploaded
     this.#uploaded = outboxes.uploaded
+    this.#watchBacklog(now, hasMoved)
     this.#movedAt = hasMoved || !isEnding ? now : Math.max(this.#movedAt, files.progressAt)
     if (isEnding) this.#report?.show(() => this.#line(), now - this.#movedAt)
     if (!hasMoved || now - this.#trimmedAt < CACHE_TRIM_MS) return
@@ -80,7 +86,7 @@ export class Storage implements Part {
     const { outboxes, session, committer, dir, status } = this.#context
     const { closing, hasExitTimeout } = this.#options
     const deadline = monotonicMs() + ms
-    const isHurried = hasExitTimeout === true || status().stopped !== undefined
+    const isHurried = hasExitTimeout === true || (status().stopped?.signal ?? 'SIGTERM') !== 'SIGTERM'
     const left = (): number => Math.max(deadline - monotonicMs(), TABLES_MS)
     await this.#keeper.flush(ms)
     await this.#index(left())
@@ -107,19 +113,30 @@ export class Storage implements Part {
     this.#report?.clear()
   }
 
+  #watchBacklog(now: number, hasMoved: boolean): void {
+    const [{ outboxes, state, life }, id] = [this.#context, 'bucket:backlog']
+    this.#isStopping ||= state.events.slice(this.#eventsSeen).some(({ event }) => event['type'] === 'signal')
+    this.#eventsSeen = state.events.length
+    const backlog = outboxes.uploadBacklog(this.#isStopping)
+    const name = backlog.at(-1)?.name
+    if (backlog.filter((one) => one.name === name).length < BACKLOG_VERSIONS) this.#keptUpAt = now
+    if (!hasMoved || now - this.#keptUpAt < BACKLOG_MS || this.notices.some((one) => one.id === id)) return
+    const line =
+      `${name} is saved faster than it uploads. The newest version goes first, but those that wait take ` +
+      'disk space and are lost with this machine. Save less often'
+    this.notices.push({ id, line: printable(line) })
+    life.emit('noticed')
+  }
+
   #line(): string {
     const missing = this.#missing()
     return missing && `${missing} (${Math.round(this.#uploaded / 1e6)} MB so far)`
   }
 
   #missing(): string {
-    const { state, status } = this.#context
-    const settled = (what: 'assets' | 'versions'): number =>
-      state.standing(sideStreamOf('bucket', what)).settled
-    const versions = state.artifacts.complete
-      .slice(settled('versions'))
-      .map(({ name, version }) => `${name}:${version}`)
-    const assets = state.runMetadata.assetCount - settled('assets')
+    const { state, status, outboxes } = this.#context
+    const versions = outboxes.uploadBacklog().map(({ name, version }) => `${name}:${version}`)
+    const assets = state.runMetadata.assetCount - state.standing(sideStreamOf('bucket', 'assets')).settled
     const newest = assets > 0 ? (status().assets?.newest ?? []).slice(-assets).map(({ name }) => name) : []
     const names = [...versions, ...newest].slice(0, UPLOADS_NAMED_MAX)
     const more = versions.length + assets - names.length

@@ -10,38 +10,38 @@
 import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { dirname } from 'node:path'
+import { digestOfFiles } from '../artifact/core-files.ts'
+import { referenceOf } from '../artifact/core-names.ts'
 import { reconcile } from '../artifact/core-shards.ts'
 import { contentPath, isThere, type Content } from '../artifact/index.ts'
-import { openRegistry, type ArtifactFile, type Registry } from '../artifact/registry.ts'
+import { hasRegistry, openRegistry, type ArtifactFile, type Registry } from '../artifact/registry.ts'
 import { Storer } from '../artifact/storer.ts'
 import { isBucketRun } from '../base/bucket-dir.ts'
-import { monotonicMs, sleep } from '../base/clock.ts'
-import { messageOf } from '../base/errors.ts'
-import { ARTIFACT_SILENCE_MS, ARTIFACT_WAIT_MS } from '../artifact/limits.ts'
+import { monotonicMs, sleep, wallMs } from '../base/clock.ts'
+import { messageOf, RankzeroError } from '../base/errors.ts'
+import { ARTIFACT_LEASE_MS, ARTIFACT_SILENCE_MS, ARTIFACT_WAIT_MS } from '../artifact/limits.ts'
 import type { Keeper } from '../bucket/index.ts'
 import { END_POLL_MS } from '../delivery/limits.ts'
 import type { RunStatus } from '../record/run-status.ts'
-import { ARTIFACT_LEASE_MS, ARTIFACT_RETRY_MS } from './limits.ts'
+import { ARTIFACT_RETRY_MS } from './limits.ts'
 import { NotFetched, whenFetched } from '../ledger/fetcher.ts'
-import { isUri, type CommittedVersion, type PartFile } from '../record/artifact.ts'
+import type { Notice } from '../journal/notices.ts'
+import { sha256 as digestOf } from '../rank/sha256.ts'
+import type { Answer, Question } from '../record/answers.ts'
+import { isUri, type ArtifactPart, type CommittedVersion, type PartFile } from '../record/artifact.ts'
 import { cliOf } from '../daemon/spawn.ts'
 import type { Session } from '../session/index.ts'
 import type { DueVersion, Piece } from '../state/metadata/artifacts.ts'
-import type { State } from '../state/index.ts'
 import type { Notes } from '../state/types.ts'
-import type { Committer } from './commit.ts'
+import { BucketVersions, type BucketVersionsOptions } from './bucket-versions.ts'
 import type { Part } from './part.ts'
 import { SnapshotCleaner } from './snapshots.ts'
 import { VersionMetrics } from './version-metrics.ts'
 
-export interface VersionsOptions {
-  run: string
+export interface VersionsOptions extends BucketVersionsOptions {
   /** Run directory. */
   dir: string
-  state: State
-  clock: () => number
   report: (line: string) => void
-  committer: Committer
   session: Session
   uploader: Keeper | null
   /** The exit timeout, ms. */
@@ -54,6 +54,9 @@ export class Versions implements Part {
   readonly #numberedBy: string | undefined
   readonly #snapshots: SnapshotCleaner
   readonly #metrics: VersionMetrics
+  readonly #bucket: BucketVersions | null
+  /** Since when each call has been waiting for its files to be stored. */
+  readonly #unstoredSince = new WeakMap<Piece, number>()
   /** Set when a stored part turned out to be unusable, which makes its version due again. */
   #hasRejected = false
   #registry: Registry | null = null
@@ -73,11 +76,17 @@ export class Versions implements Part {
     this.#numberedBy = options.committer.ledger.meta()['numberedBy']
     this.#snapshots = new SnapshotCleaner(this.#parent, options.state.artifacts)
     this.#metrics = new VersionMetrics(options.run, options.committer.ledger, options.state)
+    this.#bucket = options.uploader && new BucketVersions(options, options.uploader)
+  }
+
+  get notices(): readonly Notice[] {
+    return this.#bucket?.reservations.notices ?? []
   }
 
   tick(): void {
     const now = this.#options.clock()
     this.#snapshots.tick(now)
+    this.#bucket?.tick()
     if (now < this.#retryAt) return
     // A version stays in the project under which it is committed.
     if (!this.#options.session.isChanging) this.#commitAll(false)
@@ -86,6 +95,7 @@ export class Versions implements Part {
     if (now >= this.#leaseAt || used.size > this.#leased) this.#guarded('cannot renew the gc lease', () => {
       this.#leaseAt = now + ARTIFACT_LEASE_MS / 4
       this.#leased = used.size
+      if (![...used].every(isUri)) this.#bucket?.reservations.changed('uses')
       this.#lease(now + ARTIFACT_LEASE_MS)
     })
   }
@@ -107,6 +117,41 @@ export class Versions implements Part {
     await committer.settled()
     for (; this.#metrics.isStale() && this.#updateMetrics(); await sleep(0)) this.signs++
     this.#snapshots.finish()
+    for (; this.#bucket?.reservations.isBusy && monotonicMs() < until; await sleep(END_POLL_MS)) {
+      this.#bucket.tick()
+    }
+    await committer.settled()
+  }
+
+  /** The answer to a `use()` of this process. Null: not yet. */
+  resolve(instance: string, { reference = '', project }: Question): Omit<Answer, 'to'> | null {
+    const { state, session } = this.#options
+    if (this.#bucket !== null) {
+      const isDue = state.artifacts.due(false).some((due) => !this.#tryAt.has(attemptId(due)))
+      const isKnown = state.roster.get(instance) !== undefined || session.closing
+      return isKnown && !(isDue && this.#fault === '' && !session.isChanging) ? this.#bucket.answer() : null
+    }
+    try {
+      const registry = hasRegistry(this.#parent) ? this.#registry ??= openRegistry(this.#parent) : null
+      const found = registry?.find(reference, project)
+      if (!registry || !found) return { version: null }
+      return { version: referenceOf(found), content: digestOfFiles(registry.files(found)) }
+    } catch (error) {
+      const isInvalid = error instanceof RankzeroError && error.code === 'USAGE'
+      return { ...isInvalid && { version: null }, warning: messageOf(error) }
+    }
+  }
+
+  /** Whether the version has all files of this part. */
+  contains(reference: string, { list, host }: ArtifactPart): boolean {
+    try {
+      const registry = this.#registry ??= openRegistry(this.#parent)
+      const version = registry.find(reference)
+      const digests = new Set(version && registry.files(version).map(({ sha256 }) => sha256))
+      return (list && this.#filesOf(0, list, host))?.every(({ sha256 }) => digests.has(sha256)) === true
+    } catch {
+      return false
+    }
   }
 
   close(): void {
@@ -169,17 +214,24 @@ export class Versions implements Part {
 
   #commitAll(isLast: boolean): void {
     const now = this.#options.clock()
-    for (const due of this.#options.state.artifacts.due(isLast)) {
-      const what = `${due.key} ${due.sign} ${JSON.stringify(due.aliases)}`
-      if (!isLast && now < (this.#tryAt.get(what) ?? -Infinity)) continue
+    // Versions follow the order of the calls, although a later one may be stored sooner on another node.
+    const holdsBack = (piece: Piece): boolean => {
+      const since = this.#unstoredSince.get(piece) ?? now
+      this.#unstoredSince.set(piece, since)
+      return !isLast && !piece.member.hasEnded && now - since < ARTIFACT_SILENCE_MS
+    }
+    for (const due of this.#options.state.artifacts.due(isLast, holdsBack)) {
+      const what = attemptId(due)
+      const tryAt = this.#tryAt.get(what) ?? -Infinity
+      if (isLast ? tryAt === Infinity && this.#bucket !== null : now < tryAt) continue
       if (!isLast && !this.#isCurrent([due])) return
       this.#guarded(`cannot commit the version of ${due.name}`, () => {
-        const version = this.#commit(due, isLast)
+        const metrics = this.#metrics.initial(due)
+        const version = this.#commit(due, metrics, isLast)
         this.#tryAt.set(what, version === null ? now + ARTIFACT_RETRY_MS : Infinity)
         if (version === null) return
-        const [{ uploader }, done] = [this.#options, (one: CommittedVersion) => this.#note('version', one)]
-        if (uploader === null) done(version)
-        else uploader.numbers.add(version, done)
+        if (this.#bucket === null) this.#note('version', version)
+        else this.#bucket.reserve(version, metrics, this.#isOfThisJob(due))
       })
       if (!isLast || this.#fault === '') continue
       for (const { part: { of, seq, host } } of due.parts) {
@@ -188,10 +240,16 @@ export class Versions implements Part {
     }
   }
 
+  #isOfThisJob({ last: { member } }: DueVersion): boolean {
+    const jobs = member.rank?.role.follows?.jobs ?? 0
+    return !this.#options.isSync && (member.job ?? jobs) >= jobs
+  }
+
   /** False if the registry could not be written. */
   #updateMetrics(): boolean {
     this.#guarded("cannot store the metrics of the run's artifact versions",
       () => this.#metrics.update(this.#registry ??= openRegistry(this.#parent)))
+    this.#bucket?.reservations.changed('scores')
     return this.#fault === ''
   }
 
@@ -223,9 +281,11 @@ export class Versions implements Part {
   }
 
   /** Null: its files are on other nodes, and more may come. */
-  #commit(due: DueVersion, isLast: boolean): CommittedVersion & { digest: string } | null {
-    const { run, session: { last: { project, key: experiment } }, state } = this.#options
-    const { key, sign, lists, name, type, step, call, repeat, aliases, metadata, at } = due
+  #commit(
+    due: DueVersion, metrics: Record<string, number>, isLast: boolean,
+  ): CommittedVersion & { digest: string } | null {
+    const { run, session: { last: { project, key: experiment } }, state, uploader } = this.#options
+    const { key, sign, lists, name, type, step, call, repeat, aliases, metadata, at, calls, last } = due
     const found = due.parts.map(({ rank, part }) =>
       ({ rank, part, files: this.#filesOf(rank, part.list!, part.host) }))
     const away = found.filter(({ files }) => files === null).map(({ rank }) => rank)
@@ -234,10 +294,12 @@ export class Versions implements Part {
     if (away.length === 0 && this.#reject(due, errors)) return null
     const missing = [...new Set([...due.missing, ...away, ...errors.keys()])].sort((a, b) => a - b)
     this.#registry ??= openRegistry(this.#parent)
+    const isNewest = this.#isOfThisJob(due)
+    const skew = uploader && isNewest ? last.member.clock.offset + uploader.store.now() - wallMs() : 0
     const version = this.#registry.commit({
-      name, type, step, run, project, key: experiment, metrics: this.#metrics.initial(due), metadata, aliases,
-      missing, used: [...state.artifacts.used], at, files: given,
-    })
+      name, type, step, run, project, key: experiment, metrics, metadata, aliases,
+      missing, used: [...state.artifacts.used], at: at + Math.round(skew), files: given,
+    }, calls.length > 0 ? { at, isNewest } : undefined)
     // Nothing needs its lists any more, and with a lease they are known to who cleans the store.
     this.#registry.lease(run, due.parts.map(({ part }) => part.list!.sha256), this.#options.clock())
     const { files, bytes, digest } = version
@@ -248,6 +310,7 @@ export class Versions implements Part {
       // One rank can repeat its call alone, to add an alias to a version that is complete.
       missing: repeat ? [...version.missing] : missing,
       ...call !== undefined && { call }, digest, ...aliases.length > 0 && { aliases },
+      ...calls.length > 0 && { calls },
     }
   }
 
@@ -272,6 +335,9 @@ export class Versions implements Part {
     return isWhole ? files.map((file) => ({ ...file, rank })) : null
   }
 }
+
+const attemptId = ({ key, sign, aliases, calls }: DueVersion): string =>
+  digestOf(JSON.stringify([key, sign, aliases, calls]))
 
 /**
  * A pod's host name never comes back, so the name cannot decide. An inventory identifies its files on any

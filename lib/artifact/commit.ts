@@ -11,7 +11,7 @@ import { renew } from './index.ts'
 import { filesIn, storeManifest } from './manifests.ts'
 import type { RegistryFile } from './registry-file.ts'
 import { Reach } from './reach.ts'
-import type { NewVersion, Version } from './types.ts'
+import type { Call, NewVersion, Version } from './types.ts'
 import { latestOf, nextNumber, versionById } from './version-rows.ts'
 
 interface Said extends NewVersion {
@@ -21,10 +21,20 @@ interface Said extends NewVersion {
 }
 
 /** `files`: as `arranged` gives them. */
-export function commitVersion(file: RegistryFile, version: NewVersion, files: ArtifactFile[]): Version {
+export function commitVersion(
+  file: RegistryFile, version: NewVersion, files: ArtifactFile[], call?: Call,
+): Version {
   const said = { ...version, files, content: digestOfFiles(files) }
-  const id = saidBefore(file, said) ?? insert(file, said)
-  note(file, said, id)
+  const { run, name, step, content } = said
+  const [replayed] = call === undefined ? [] : file.all(`SELECT of, missing FROM commits
+    JOIN versions ON versions.id = of WHERE commits.run = ? AND commits.name = ? AND commits.step IS ?
+    AND commits.content = ? AND commits.at = ?`, run, name, step, content, call.at)
+  const isNew = call !== undefined && replayed === undefined
+  // In a bucket, times order the versions and the moves of aliases.
+  if (call?.isNewest && file.isMirror) said.at = Math.max(said.at, newestTime(file, name) + 1)
+  const id = replayed?.['missing'] === '[]' ? Number(replayed['of'])
+    : saidBefore(file, said, isNew) ?? insert(file, said)
+  note(file, said, id, isNew ? call.at : null)
   const isRemoved = file.number('SELECT removed FROM versions WHERE id = ?', id) !== null
   const contents = files.flatMap(({ uri, sha256 }) => uri === undefined ? sha256! : [])
   // They may have been stored again for it.
@@ -32,12 +42,18 @@ export function commitVersion(file: RegistryFile, version: NewVersion, files: Ar
   return versionById(file, id)
 }
 
-function saidBefore(file: RegistryFile, said: Said): number | null {
+const newestTime = (file: RegistryFile, name: string): number => file.number(`SELECT max(at) FROM (SELECT at
+  FROM versions WHERE name = ? UNION ALL SELECT at FROM audit WHERE name = ?)`, name, name) ?? 0
+
+function saidBefore(file: RegistryFile, said: Said, isNew: boolean): number | null {
   const { run, name, step, content } = said
   const own = file.all(`SELECT of, commits.content, removed FROM commits JOIN versions ON versions.id = of
     WHERE commits.run = ? AND commits.name = ? AND commits.step IS ? ORDER BY commits.id DESC`,
   run, name, step)
-  const same = own.find((row) => row['content'] === content)
+  // A new call with older or removed files must still become the newest version, and be usable.
+  const isCurrent = (row: (typeof own)[number]): boolean =>
+    !isNew || (row['of'] === own[0]?.['of'] && row['removed'] === null)
+  const same = own.find((row) => row['content'] === content && isCurrent(row))
   const last = same ?? own[0]
   // What is removed stays so, and its files may be gone.
   const more = last === undefined || last['removed'] !== null ? null : addTo(file, Number(last['of']), said)
@@ -88,15 +104,17 @@ function factsOf({ files: _, content: __, aliases: ___, ...facts }: Said): objec
 }
 
 /** Aliases move when they are said for the first time: said again after a restart, they stay. */
-function note(file: RegistryFile, { run, name, step, at, content, ...said }: Said, id: number): void {
-  const before = file.all(
+function note(
+  file: RegistryFile, { run, name, step, at, content, ...said }: Said, id: number, newCallAt: number | null,
+): void {
+  const before = newCallAt !== null ? [] : file.all(
     `SELECT content, aliases FROM commits WHERE of = ? AND run = ? AND name = ? AND step IS ?`,
     id, run, name, step)
   const known = before.flatMap((row) => JSON.parse(String(row['aliases'])) as string[])
   const aliases = [...new Set(said.aliases)].filter((alias) => alias !== LATEST && !known.includes(alias))
   if (aliases.length === 0 && before.some((row) => row['content'] === content)) return
-  file.run('INSERT INTO commits VALUES (NULL, ?, ?, ?, ?, ?, ?, ?, ?, ?)', id, run, name, step, content, at,
-    ...[aliases, said.metrics, said.metadata].map((value) => JSON.stringify(value)))
+  file.run('INSERT INTO commits VALUES (NULL, ?, ?, ?, ?, ?, ?, ?, ?, ?)', id, run, name, step, content,
+    newCallAt ?? at, ...[aliases, said.metrics, said.metadata].map((value) => JSON.stringify(value)))
   const { version } = versionById(file, id)
   for (const alias of aliases) {
     const why = whyNoAlias(alias)

@@ -106,3 +106,10 @@ export const S3_UNNEEDED_MAX = 800_000
 export const S3_UPLOAD_KEEP_MS = 7 * 24 * 60 * MINUTE
 /** Hex digits of the hash that keeps names apart when they are reduced to the characters that OCI allows. */
 export const OCI_NAME_HASH_CHARS = 8
+/** `wait()` and `use()` give up after this time (ms) without progress, and look for an answer this often. */
+export const ANSWER_SILENCE_MS = 60_000
+export const ANSWER_POLL_MS = 50
+/** After this time (ms) without an aggregator, `use()` goes on alone if the store leaves no doubt. */
+export const AGGREGATOR_ABSENT_MS = 10_000
+/** What a live run needs of the store is kept for it so long (ms) after its head was last there. */
+export const ARTIFACT_LEASE_MS = 24 * 3_600_000

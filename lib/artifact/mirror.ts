@@ -37,6 +37,10 @@ export function mirrorIndex(file: RegistryFile, index: RemoteIndex, fresh: reado
     else continue
     label(file, entry)
   }
+  for (const entry of index.pending ?? []) {
+    const [row, version] = [rows.get(hexOf(entry.manifest)), versions.get(hexOf(entry.manifest))]
+    if (row?.['content'] === '' && version !== undefined) fill(file, Number(row['id']), version, entry)
+  }
   for (const removal of index.removed) {
     const row = rows.get(removal.digest)
     if (row === undefined || row['removed'] === removal.at || ids.has(removal.digest)) continue
@@ -89,9 +93,9 @@ function renumber(file: RegistryFile, name: string, from: number, to: number): v
 }
 
 function fill(file: RegistryFile, id: number, version: Version, { manifest }: Entry): void {
-  const { name, type, files, bytes, run, key, step, at, metrics, metadata, used } = version
+  const { name, type, files, bytes, run, key, step, at, metrics, metadata, used, missing } = version
   const content = digestOfFiles(filesIn(file.parent, version.digest))
-  const json = Object.entries({ manifest, metrics, metadata, used })
+  const json = Object.entries({ manifest, metrics, metadata, used, missing })
   const columns = [
     ...Object.entries({ type, content, files, bytes, run, key, step, removed: null }),
     ...json.map(([column, value]) => [column, JSON.stringify(value)] as const),

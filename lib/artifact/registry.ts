@@ -26,7 +26,7 @@ import type { RemoteIndex } from './remote/core-index.ts'
 import { Reach } from './reach.ts'
 import { REGISTRY_FILE, RegistryFile } from './registry-file.ts'
 import { straysIn } from './strays.ts'
-import type { AuditLine, MetricsUpdate, NewVersion, Version } from './types.ts'
+import type { AuditLine, Call, MetricsUpdate, NewVersion, Version } from './types.ts'
 import { lookupOf, publishedIn, versionsWhere } from './version-rows.ts'
 
 export type { ArtifactFile } from './core-files.ts'
@@ -68,12 +68,12 @@ export class Registry {
    * those of the project's newest complete version: that version, with the aliases.
    * @throws RankzeroError USAGE (a name or a path that cannot be), LEDGER.
    */
-  commit(version: NewVersion): Version {
+  commit(version: NewVersion, call?: Call): Version {
     const why = whyNoName(version.name)
     if (why !== null) throw new RankzeroError('USAGE', `invalid artifact name: ${why}`,
       'choose another name')
     const files = arranged(version.files)
-    const made = this.#file.write(() => commitVersion(this.#file, version, files))
+    const made = this.#file.write(() => commitVersion(this.#file, version, files, call))
     this.#publish()
     return made
   }

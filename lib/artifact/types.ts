@@ -21,6 +21,14 @@ export interface NewVersion {
   files: readonly ArtifactFile[]
 }
 
+/** The `run.artifact()` behind a commit, which tells a new call from the replay of one. */
+export interface Call {
+  /** By the caller's clock. */
+  at: number
+  /** It is later than all versions that the registry has, whatever their clocks say. */
+  isNewest: boolean
+}
+
 /**
  * An artifact version. It also has `name`, `project`, `type`, `run`, `key`, `step`, `aliases`, `metadata`,
  * `metrics` (the run's values at `step`), `missing` (ranks whose files never arrived), `used` (the run's

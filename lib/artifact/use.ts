@@ -7,13 +7,16 @@
  */
 import { chmodSync, existsSync, renameSync, rmSync, statSync, symlinkSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
+import { isBucketDir } from '../base/bucket-dir.ts'
 import { errnoOf, RankzeroError } from '../base/errors.ts'
 import { removeAbandoned, temporaryPath } from '../base/temporary.ts'
 import { sourceOf } from '../ledger/source.ts'
+import { askHead, type Wanted } from './ask-head.ts'
 import { referenceOf } from './core-names.ts'
 import { contentPath, storeOf, type Content } from './index.ts'
 import { LAID_OUT } from './laid-out.ts'
-import { hasRegistry, openRegistry, type ArtifactFile, type Registry, type Version } from './registry.ts'
+import { openRegistry, type ArtifactFile, type Registry, type Version } from './registry.ts'
+import { REGISTRY_FILE } from './registry-file.ts'
 import { makeDirectories, modesOf } from './sharing.ts'
 import { isIntact, markUsed, REPAIR } from './usage.ts'
 
@@ -27,12 +30,23 @@ export interface InUse {
 
 const DIGEST_CHARS = 12
 
+/** The process that reads the files. */
+export interface Caller {
+  holder: number
+  /** The journal of its open run, or ''. */
+  journal: string
+  /** The run may be stored on another node, whose disk this one does not share. */
+  isRemote: boolean
+}
+
+const THIS_PROCESS: Caller = { holder: process.pid, journal: '', isRemote: false }
+
 /**
- * `project`: that of the calling run. `holder`: the process that reads the files.
- * @throws RankzeroError USAGE: there is no such version, or several; DAMAGED: files of it are missing.
+ * `project`: that of the calling run.
+ * @throws RankzeroError USAGE if there is no such version, or several. After any other error, it may exist.
  */
-export function useVersion(parent: string, reference: string, project?: string, holder = process.pid): InUse {
-  return withVersion({ parent, reference, project, holder }, (registry, version) => {
+export function useVersion(parent: string, reference: string, project?: string, by = THIS_PROCESS): InUse {
+  return withVersion({ parent, reference, project }, by, (registry, version) => {
     const { name, digest } = version
     // An incomplete one may get more files.
     const path = join(parent, LAID_OUT, name, `${version.version}-${digest.slice(0, DIGEST_CHARS)}`)
@@ -50,19 +64,22 @@ export interface Described extends Version {
 
 /** For the wandb and Comet drop-ins. @throws RankzeroError USAGE, as `useVersion`. */
 export const describeVersion = (
-  parent: string, reference: string, project?: string, holder = process.pid,
-): Described => withVersion({ parent, reference, project, holder }, (registry, version) => ({
+  parent: string, reference: string, project?: string, by = THIS_PROCESS,
+): Described => withVersion({ parent, reference, project }, by, (registry, version) => ({
   ...version, entries: registry.files(version), numbers: registry.numbersOf(version),
   reference: referenceOf(version),
 }))
 
 function withVersion<T>(
-  wanted: { parent: string; reference: string; project: string | undefined; holder: number },
-  work: (registry: Registry, version: Version) => T,
+  wanted: Wanted, { holder, journal, isRemote }: Caller, work: (registry: Registry, version: Version) => T,
 ): T {
   const { parent, reference, project } = wanted
-  const own = sourceOf(parent).download({ is: 'version', ...wanted }) as string | undefined ?? reference
-  const registry = hasRegistry(parent) ? openRegistry(parent) : null
+  const own = isBucketDir(parent)
+    ? String(sourceOf(parent).download({ is: 'version', ...wanted, holder, use: { journal } }))
+    : isRemote && journal !== '' ? askHead(wanted, journal) : reference
+  // A store that cannot be read is not an empty one.
+  const exists = own !== '' && statSync(join(storeOf(parent), REGISTRY_FILE), { throwIfNoEntry: false })
+  const registry = exists ? openRegistry(parent) : null
   try {
     const version = registry?.find(own, project) ?? null
     if (version === null) {

@@ -308,6 +308,8 @@ export interface Writer<Item> {
   pace?(): Pace
   /** Bytes that have gone out, while a send takes long; items that it has put aside until the end. */
   progress?(): { bytes: number; aside: number }
+  /** Shows it the versions from its present one on. Returns those that it has not sent out of turn. */
+  prioritize?(backlog: readonly CompleteVersion[], isEnding: boolean): CompleteVersion[]
   encode(item: Item): Encoded
   /** The bytes to send; `at` (ms since the epoch) is that of the batch's note. */
   pack(parts: readonly Uint8Array[], at: number): Uint8Array

@@ -78,6 +78,7 @@ export async function downloadFile(
   key: string,
   path: string,
   sha256?: string,
+  onBytes?: (length: number) => void,
 ): Promise<boolean> {
   mkdirSync(dirname(path), { recursive: true })
   const [draft, hash] = [temporaryPath(`${dirname(path)}/`), createHash('sha256')]
@@ -86,6 +87,7 @@ export async function downloadFile(
     const isFound = await store.download(key, (piece) => {
       hash.update(piece)
       writeFileSync(fd, piece)
+      onBytes?.(piece.length)
     })
     if (!isFound || (sha256 !== undefined && hash.digest('hex') !== sha256)) return false
     renameSync(draft, path)

@@ -20,18 +20,17 @@ export const digestsOf = (files: readonly Pick<ArtifactFile, 'uri' | 'sha256'>[]
 export async function fetchBlobs(
   store: RunStore,
   digests: readonly string[],
-  parent = store.parent,
-  folder = ARTIFACTS_FOLDER,
+  { parent = store.parent, folder = ARTIFACTS_FOLDER, onBytes = (_: number): void => {} } = {},
 ): Promise<string[]> {
   const pathOf = (digest: string): string => join(storeOf(parent), digest)
   const wanted = [...new Set(digests)].filter((one) => isDigest(one) && !existsSync(pathOf(one)))
   if (wanted.length > 0) makeStore(parent)
   const found = await mapParallel(wanted, S3_OBJECTS_AT_ONCE, (digest) =>
-    downloadFile(store, blobKey(folder, digest), pathOf(digest), digest),
+    downloadFile(store, blobKey(folder, digest), pathOf(digest), digest, onBytes),
   )
   return wanted.filter((_, i) => found[i] !== true)
 }
 
 /** Returns the digests that the bucket lacks too. */
 export const fetchMedia = (store: RunStore, digests: readonly string[], parent: string): Promise<string[]> =>
-  fetchBlobs(store, digests, parent, MEDIA_FOLDER)
+  fetchBlobs(store, digests, { parent, folder: MEDIA_FOLDER })

@@ -13,10 +13,11 @@ import { isRunId } from '../record/run-id.ts'
 import { mapParallel } from '../s3/parallel.ts'
 import { fetchAttachments } from './attachments.ts'
 import { fetchMedia } from './contents.ts'
+import { fetchVersion } from './fetch-version.ts'
 import { chunkKey, padded, readHead } from './heads.ts'
 import { REQUESTS_AT_ONCE } from './limits.ts'
-import { fetchRegistry, fetchVersion, labelVersion, numbersOf } from './registry.ts'
-import { HEADS, RunStore } from './store.ts'
+import { fetchRegistry, labelVersion, numbersOf } from './registry.ts'
+import { HEADS, RunStore, withStore } from './store.ts'
 import { isServedHere, shownEtag, showRun, type Notify } from './views.ts'
 
 const stores = new Map<string, RunStore>()
@@ -34,6 +35,8 @@ export async function carryOut(download: Download, notify: Notify): Promise<unkn
     const results = await mapParallel(distinct, REQUESTS_AT_ONCE, (one) => carryOut(one, notify))
     return results.find((one) => one !== null) ?? null
   }
+  // With connections of its own, which end if it gives up.
+  if (download.is === 'version') return withStore(download.parent, (own) => fetchVersion(own, download))
   const store = storeOf('parent' in download ? download.parent : dirname(download.dir))
   await store.checkServer()
   switch (download.is) {
@@ -43,8 +46,6 @@ export async function carryOut(download: Download, notify: Notify): Promise<unkn
       return fetchChunks(store, download.dir, download.pos, download.count)
     case 'blocks':
       return fetchBlocks(store, download)
-    case 'version':
-      return fetchVersion(store, download)
     case 'registry':
       return fetchRegistry(store).then(() => null)
     case 'numbers':

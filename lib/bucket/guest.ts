@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { existsSync, linkSync, rmSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { Mutex } from 'async-mutex'
 import { guestPrefix } from '../base/bucket-dir.ts'
 import { monotonicMs, sleep } from '../base/clock.ts'
@@ -75,7 +75,7 @@ export class Guest implements Keeper {
   constructor(run: string, dir: string) {
     this.#run = run
     this.store = new RunStore(dirname(dir))
-    this.numbers = new Numbers(this.store)
+    this.numbers = new Numbers(this.store, basename(dir))
   }
 
   async verify(): Promise<void> {}

@@ -8,6 +8,7 @@
 export { Guest } from './guest.ts'
 export { sendLeftovers } from './inbox.ts'
 export { publishEnded } from './manage.ts'
+export { completeUploads } from './reservations.ts'
 export { restoreLedger } from './restore.ts'
 export { withStore } from './store.ts'
 export { Uploader, type Keeper } from './uploader.ts'

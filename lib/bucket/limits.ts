@@ -27,8 +27,8 @@ export const KEY_RUNS_MAX = 8
 export const KEY_POLL_MS = 2000
 /** After this time (ms) without a number from the bucket, `wait()` returns a digest reference. */
 export const NUMBER_MS = 10_000
-/** `use()` of a number or digest waits this long (ms) for other machines to upload its files. */
-export const PENDING_VERSION_MS = 60_000
+/** After so many failures of a download, only bytes beyond its furthest attempt count as progress. */
+export const DOWNLOAD_TRIES = 3
 /** Local copies of files take at most so many bytes, and at most this share of their disk. */
 export const [CACHE_BYTES_MAX, CACHE_DISK_SHARE] = [10 * KiB ** 3, 1 / 4]
 /** A file that was used within this time (ms) may be in a record that no status shows yet. */

@@ -7,10 +7,12 @@ import type { CommittedVersion } from '../record/artifact.ts'
 import type { ArtifactsStatus } from '../record/run-status.ts'
 import { KEY_POLL_MS, NUMBER_MS } from './limits.ts'
 import { fetchRegistry, numberVersions } from './registry.ts'
+import { Reservations } from './reservations.ts'
 import type { RunStore } from './store.ts'
 
 interface Waiting {
   version: CommittedVersion & { digest: string }
+  job: number
   since: number
   done: (numbered: CommittedVersion) => void
 }
@@ -18,12 +20,13 @@ interface Waiting {
 export class Numbers {
   /** Why the last request failed; ''. */
   fault = ''
+  readonly reservations: Reservations
   readonly #store: RunStore
-  readonly #seen = new Set<string>()
   #waiting: Waiting[] = []
   readonly #refreshes = new Map<string, { at: number; isDone: boolean }>()
 
-  constructor(store: RunStore) {
+  constructor(store: RunStore, owner: string) {
+    this.reservations = new Reservations(store, owner)
     this.#store = store
   }
 
@@ -44,6 +47,13 @@ export class Numbers {
     }))
   }
 
+  /** The digest reference for a call. Null until it is overdue, and undefined if it waits for no number. */
+  referenceOf(call: string, isOver: boolean): string | null | undefined {
+    const { version, since = 0 } = this.#waiting.find((one) => one.version.calls?.includes(call)) ?? {}
+    const isLate = isOver || monotonicMs() - since >= NUMBER_MS
+    return version && (isLate ? digestReference(version.name, version.digest) : null)
+  }
+
   /** Whether the newest version of a name is known by now, so that the same files do not make another. */
   isCurrent(name: string, project: string): boolean {
     const known = this.#refreshes.get(name)
@@ -58,13 +68,10 @@ export class Numbers {
     return false
   }
 
-  add(version: Waiting['version'], done: Waiting['done']): void {
-    const id = JSON.stringify([version.key, version.sign, version.aliases])
-    if (this.#seen.has(id)) return
-    this.#seen.add(id)
+  add(version: Waiting['version'], job: number, done: Waiting['done']): void {
     const refresh = this.#refreshes.get(version.name)
     const since = monotonicMs() - (refresh?.isDone === false ? KEY_POLL_MS : 0)
-    if (this.#waiting.push({ version, since, done }) === 1) void this.#work()
+    if (this.#waiting.push({ version, job, since, done }) === 1) void this.#work()
   }
 
   close(): void {
@@ -74,7 +81,11 @@ export class Numbers {
   async #work(): Promise<void> {
     while (this.isBusy) {
       try {
-        const asked = this.#waiting.map(({ version }) => version)
+        const asked = this.#waiting.map(({ version, job }) => ({
+          ...version,
+          job,
+          owner: this.reservations.owner,
+        }))
         const ids = await numberVersions(this.#store, asked)
         for (const { version, done } of this.#waiting.splice(0, asked.length)) {
           // It is unknown if more shards have replaced its manifest.

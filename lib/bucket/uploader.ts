@@ -84,7 +84,7 @@ export class Uploader {
     this.store = new RunStore(dirname(dir))
     this.#mayRefuse = mayRefuse
     this.#isBrief = isBrief
-    this.numbers = new Numbers(this.store)
+    this.numbers = new Numbers(this.store, basename(dir))
   }
 
   /** @throws RankzeroError NOT_WRITABLE or UNAVAILABLE if the run could never be stored. */

@@ -28,6 +28,7 @@ import type { Figures } from './core-downsample.ts'
 import { leftoversOf, sentTo } from './leftovers.ts'
 import { BackendProblems, type Phase } from './problems.ts'
 import { readEvents } from './run-events.ts'
+import type { CompleteVersion } from '../record/artifact.ts'
 
 export interface OutboxesOptions extends BackendSenderOptions {
   ledger: Ledger
@@ -199,6 +200,15 @@ export class Outboxes {
     return (assets?.progress?.().bytes ?? 0) + (versions?.progress?.().bytes ?? 0)
   }
 
+  /** The versions that the run's bucket still lacks. Asking also lets the newest overtake the others. */
+  uploadBacklog(isStopping = false): CompleteVersion[] {
+    const { state } = this.options
+    const writer = this.backends.find(({ name }) => name === 'bucket')?.versions
+    if (writer?.prioritize === undefined || state.artifacts.complete.length === 0) return []
+    const { settled } = state.standing(sideStreamOf('bucket', 'versions'))
+    return writer.prioritize(state.artifacts.complete.slice(settled), isStopping || this.phase !== 'live')
+  }
+
   /** One round of those uploads. Whether they are done, or need somebody to act. */
   upload(status: string): boolean {
     this.lookForRareStreams()
@@ -209,6 +219,7 @@ export class Outboxes {
 
   /** Only runs that have counts, assets or versions pay for a sender of them. */
   private lookForRareStreams(): void {
+    this.uploadBacklog()
     const { runMetadata: { hasCounts, assetCount }, artifacts: { complete } } = this.options.state
     for (const backend of this.backends) {
       if (hasCounts) this.addSender(backend, 'counts', backend.counts, readCounts)

@@ -56,6 +56,7 @@ export const heldHere = (instance: string): boolean => held.has(instance)
 
 export const journalName = (instance: string): string => `${instance}.jnl`
 export const lockName = (instance: string): string => `${instance}.lock`
+export const answersPath = (journal: string): string => journal.replace(/(\.jnl)?$/, '.answers')
 
 export function shmDir(env: NodeJS.ProcessEnv): string {
   const given = env['RANKZERO_SHM_DIR']

@@ -19,7 +19,7 @@ import { Cursor, type JournalFiles, type OwnerCells, type Position } from './cur
 import {
   HEADER, LOCK_POSIX, OWNER, PAGE_BYTES, RUN_BYTES_MAX, decodeHeader, seedOf, type Header,
 } from './format.ts'
-import { heldHere, journalName, lockName } from './place.ts'
+import { answersPath, heldHere, journalName, lockName } from './place.ts'
 import { livesAs, removeFile, sweep } from './process.ts'
 import { examine } from './recovery.ts'
 import { SegmentFiles } from './segment-files.ts'
@@ -330,6 +330,7 @@ class Reader implements JournalReader {
     writeSync(fd, new Uint8Array(Float64Array.of(1).buffer), 0, 8, 8 * OWNER.closed)
     for (const n of segments.list()) segments.remove(n)
     removeFile(join(dirname(this.path), lockName(header.origin.instance)))
+    removeFile(answersPath(this.path))
     // The journal last: while it is there, a scan comes back to finish this.
     removeFile(this.path)
   }

@@ -22,6 +22,9 @@ export interface Upload {
 const SPARE_MS = 4000
 const WRITE_MS = 500
 
+/** A rank that has failed must not delay its restart. One that SIGTERM has ended may have just saved. */
+export const waitsForUploads = (exit: number | null | undefined): boolean => exit === 0 || exit === 128 + 15
+
 export const uploadsPath = (shm: string, job: string): string => join(shm, `${job}.uploads`)
 
 /** Where an agent posts notices about files that stay on its node. */

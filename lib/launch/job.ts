@@ -417,8 +417,9 @@ export class Job {
         if (by !== undefined) this.runs.note({ type: 'signal', signal, by }, at)
       })
     }
+    // After one SIGTERM, the platform sets the deadline.
+    if (this.signal !== null || signal !== 'SIGTERM') this.uploads.signaled()
     this.signal ??= signal
-    this.uploads.signaled()
   }
 
   private left(exit: Exit): void {

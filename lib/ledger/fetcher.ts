@@ -12,7 +12,8 @@ import { FETCH_RETRY_MS, FETCHER_IDLE_MS, FETCHER_START_MS } from './limits.ts'
 /**
  * `dir` is a run directory, and `parent` the directory of the runs. The result is null, except: for `heads`,
  * the ID of the latest run; for `chunks`, the last position of a gap; for `blocks` and `media`, 'missing';
- * for `version`, its digest reference. The process `holder` may read its files for as long as it lives.
+ * for `version`, its digest reference, or '' if there is none. The process `holder` may read its files for as
+ * long as it lives. With `use`, it retries, and asks the aggregator of the `journal` for the job's uploads.
  */
 export type Download =
   | { is: 'heads'; parent: string; run: string | null }
@@ -21,7 +22,14 @@ export type Download =
   | { is: 'attachments'; dir: string }
   | { is: 'blocks'; dir: string; key: string; size: number; blocks: number[] }
   | { is: 'media'; parent: string; digests: string[] }
-  | { is: 'version'; parent: string; reference: string; project?: string | undefined; holder: number }
+  | {
+      is: 'version'
+      parent: string
+      reference: string
+      project?: string | undefined
+      holder: number
+      use?: { journal: string }
+    }
   | { is: 'registry'; parent: string }
   | { is: 'numbers'; parent: string; references: string[] }
   | { is: 'label'; parent: string; digest: string; alias?: string; tags?: Record<string, string | null> }

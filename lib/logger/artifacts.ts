@@ -3,20 +3,17 @@
  * stored at once.
  */
 import { statSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
-import { join, resolve } from 'node:path'
+import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { keep } from '../artifact/index.ts'
 import { whyNoName } from '../artifact/core-names.ts'
 import { takeSnapshot, type Owner } from '../artifact/snapshot.ts'
-import { useVersion } from '../artifact/use.ts'
-import { versionNewsPath } from '../artifact/version-news.ts'
-import { monotonicMs, sleep, wallMs } from '../base/clock.ts'
-import { errnoOf, messageOf } from '../base/errors.ts'
-import { ARTIFACT_NAME_CHARS_MAX, ARTIFACT_WAIT_MS } from '../artifact/limits.ts'
+import { useVersion, type Caller } from '../artifact/use.ts'
+import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
+import { ARTIFACT_NAME_CHARS_MAX } from '../artifact/limits.ts'
 import { ARTIFACT_ERROR_CHARS_MAX } from './limits.ts'
 import { isUri, type ArtifactSaid, type ArtifactUse } from '../record/artifact.ts'
-import type { PendingPart, RunStatus } from '../record/run-status.ts'
+import { handleOf, type AgentLink } from './answers.ts'
 import { described, referred } from './assets.ts'
 import { projectForUse } from './project.ts'
 import type { Recorder } from './recorder.ts'
@@ -29,14 +26,12 @@ export const NONE: Artifact = { wait: async () => null }
 const UNKNOWN_STEP = 'it was first saved before any run.log(), so its step is unknown and its versions get '
   + 'no metrics. Pass step to run.artifact()'
 
-const NO_NUMBER = 'the bucket has not assigned a version number yet, so wait() returns a digest reference'
-
 export class Versions {
   readonly #recorder: Recorder
   readonly #dir: string
-  readonly #runDir: () => string | null
+  readonly #link: AgentLink
   readonly #owner: Owner
-  readonly #begun = wallMs()
+  #serial = 0
   /** How often each name was said without a step. */
   readonly #said = new Map<string, number>()
   /** How often each name was logged at each step. */
@@ -44,19 +39,19 @@ export class Versions {
   /** Names that were logged without a step before any `log()`, so their metrics may follow each save. */
   readonly #savedFirst = new Set<string>()
 
-  /** `dir`: parent of the run directories, whose store takes bytes. `runDir`: once it is known. */
-  constructor(recorder: Recorder, dir: string, runDir: () => string | null, owner: Owner) {
+  /** `dir`: parent of the run directories, whose store takes bytes. */
+  constructor(recorder: Recorder, dir: string, link: AgentLink, owner: Owner) {
     this.#recorder = recorder
     this.#owner = owner
     this.#dir = dir
-    this.#runDir = runDir
+    this.#link = link
   }
 
   say(name: string, source: AssetSource, options: ArtifactOptions): Artifact {
     let error: string | undefined
     const said = this.#recorder.say('artifact', (current) => {
       try {
-        return this.#describe(name, source, options ?? {}, current)
+        return { ...this.#describe(name, source, options ?? {}, current), serial: this.#serial++ }
       } catch (cause) {
         error = messageOf(cause).slice(0, ARTIFACT_ERROR_CHARS_MAX)
         throw cause
@@ -69,7 +64,8 @@ export class Versions {
     }
     if (said === null) return NONE
     this.#recorder.lastArtifact = name
-    return artifactOf(said, this.#runDir, this.#begun, (line) => this.#recorder.refusals.warn(line))
+    return handleOf(this.#link, said.serial, (line) => this.#recorder.refusals.warn(
+      `artifact ${name}: ${line}`))
   }
 
   #describe(
@@ -90,14 +86,21 @@ export class Versions {
     return said
   }
 
+  /** @throws RankzeroError if the version may exist, because null would tell the script that it does not. */
   use(reference: string): string | null {
-    let path: string | null = null
-    this.#recorder.say('artifact', () => {
-      const found = useBody(this.#dir, reference)
-      path = found.path
-      return found.body
-    })
-    return path
+    try {
+      const caller = { holder: process.pid, journal: this.#link.journal(), isRemote: this.#link.isRemote() }
+      const { body, path } = useBody(this.#dir, reference, caller)
+      this.#recorder.say('artifact', () => body)
+      return path
+    } catch (error) {
+      const isVersion = typeof reference === 'string' && !isUri(reference)
+      const known = error instanceof RankzeroError ? error
+        : new RankzeroError('UNAVAILABLE', messageOf(error), `check that ${this.#dir} is accessible`)
+      if (isVersion && known.code !== 'USAGE') throw known
+      this.#recorder.fail(messageOf(error), 'artifact')
+      return null
+    }
   }
 }
 
@@ -108,14 +111,14 @@ function countUp(counts: Map<string, number>, key: string): number {
   return count
 }
 
-function useBody(dir: string, reference: string): { body: ArtifactUse; path: string | null } {
+function useBody(dir: string, reference: string, by: Caller): { body: ArtifactUse; path: string | null } {
   if (typeof reference !== 'string') {
     throw new Error('the reference must be a string, such as digits:latest or s3://bucket/key')
   }
   if (isUri(reference)) {
     return { body: { use: reference }, path: reference.startsWith('file:') ? fileURLToPath(reference) : null }
   }
-  const { version, digest, path } = useVersion(dir, reference, projectForUse())
+  const { version, digest, path } = useVersion(dir, reference, projectForUse(), by)
   return { body: { use: reference, version, digest }, path }
 }
 
@@ -156,44 +159,4 @@ function placed(
   const { uri } = (source ?? {}) as Partial<AssetReference>
   if (typeof uri === 'string') return { uri, ...referred(source, false) }
   throw new Error(`${name}: the source must be a path, bytes or { uri }`)
-}
-
-/** `begun`: what was committed before is of an earlier life of the run. */
-export function artifactOf(
-  { name, step, call, repeat, sharded }: ArtifactSaid, runDir: () => string | null, begun: number,
-  warn: (line: string) => void,
-): Artifact {
-  // A sharded call that only this rank repeats is not committed before the run ends.
-  const isIt = (one: Pick<PendingPart, 'name' | 'step' | 'call' | 'repeat'>): boolean => one.name === name
-    && (step === null ? one.call === call : one.step === step && (sharded || (one.repeat ?? 0) === repeat))
-  /** Null: not yet; '': never. */
-  const find = async (path: string): Promise<string | null> => {
-    try {
-      const text = await readFile(path, 'utf8')
-      const { artifacts, state, bucket, updatedAt } = JSON.parse(text) as RunStatus
-      // A resumed run has the last job's status until its new aggregator has started.
-      if (bucket !== undefined || updatedAt < begun) return null
-      const found = artifacts?.newest.findLast((one) => isIt(one) && one.at >= begun)
-      if (found !== undefined) return `${name}:${found.version}`
-      const late = artifacts?.unnumbered?.findLast((one) => isIt(one) && one.at >= begun)
-      if (late !== undefined) warn(`artifact ${name}: ${NO_NUMBER}`)
-      if (late !== undefined) return late.reference
-      const hasFailed = artifacts?.pending?.some((one) => isIt(one) && one.error !== undefined) ?? false
-      return hasFailed || state === 'ended' ? '' : null
-    } catch {
-      return null
-    }
-  }
-  return {
-    async wait(timeoutMs = Infinity) {
-      const until = monotonicMs() + timeoutMs
-      for (;;) {
-        const dir = runDir() ?? ''
-        const found = await find(versionNewsPath(dir)) ?? await find(join(dir, 'status.json'))
-        if (found !== null) return found || null
-        if (monotonicMs() >= until) return null
-        await sleep(ARTIFACT_WAIT_MS)
-      }
-    },
-  }
 }

@@ -6,6 +6,7 @@
 import { messageOf } from '../base/errors.ts'
 import type { CountsType } from '../record/index.ts'
 import type { Owner } from '../artifact/snapshot.ts'
+import type { AgentLink } from './answers.ts'
 import { NONE, Versions } from './artifacts.ts'
 import { classesToConfusion, numbersToHistogram, partsOf } from './counts.ts'
 import type { Recorder } from './recorder.ts'
@@ -36,10 +37,11 @@ const ARTIFACT: Takes = [['name', 'path'], ['type', 'step', 'aliases', 'metadata
 
 /** `dir`: parent of the run directories. `runDir`: once it is known. */
 export function callsOf(
-  recorder: Recorder, dir: string, runDir: () => string | null = () => null,
+  recorder: Recorder, dir: string,
+  link: AgentLink = { journal: () => '', isRemote: () => false, keepAgent: () => {} },
   owner: Owner = { instance: '0', rank: 0 },
 ): Calls {
-  const versions = new Versions(recorder, dir, runDir, owner)
+  const versions = new Versions(recorder, dir, link, owner)
   const any: Any = (call, takes, write) => (...given) => {
     const fitting = fit(recorder, call, takes, given)
     if (fitting !== null) write(...fitting as Parameters<typeof write>)

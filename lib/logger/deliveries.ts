@@ -8,7 +8,7 @@ import { greatest } from '../base/extremes.ts'
 import { monotonicMs, sleepSync, wallMs } from '../base/clock.ts'
 import { ExitMark } from '../journal/exit-mark.ts'
 import { ackedIn } from '../journal/index.ts'
-import { uploadsPath, UploadWait } from '../journal/uploads.ts'
+import { uploadsPath, UploadWait, waitsForUploads } from '../journal/uploads.ts'
 import { BEAT_STALE_MS, EXIT_POLL_MS, EXIT_RUNS_MAX } from './limits.ts'
 import { closeEndedRun } from './after-end.ts'
 import type { AgentKeeper } from './keeper.ts'
@@ -51,7 +51,7 @@ function willRestart(): boolean {
 export function waitLater(delivery: Omit<Delivery, 'mark' | 'run' | 'hasFailed'>, exit: number): Delivery {
   const mark = exit !== 0 && willRestart() ? null : ExitMark.open(delivery.path)
   mark?.announce()
-  const added = { ...delivery, mark, run: null, hasFailed: exit !== 0 }
+  const added = { ...delivery, mark, run: null, hasFailed: !waitsForUploads(exit) }
   waiting = [...waiting.filter((one) => !settle(one)), added]
   for (const old of waiting.slice(0, -EXIT_RUNS_MAX)) {
     dropMark(old)

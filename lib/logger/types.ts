@@ -195,8 +195,8 @@ export interface Artifact {
   /**
    * Waits until the version is stored.
    * @param timeoutMs Maximum wait in milliseconds. Unlimited by default.
-   * @returns The version, such as `name:3`, or null on timeout or failure. A node without access to the run
-   *   directory cannot learn the version.
+   * @returns The version, such as `name:3`, or null on timeout or failure. A bucket that has not assigned a
+   *   number within 10 s gives `name@sha256:…`, which `use()` accepts too.
    */
   wait(timeoutMs?: number): Promise<string | null>
 }
@@ -331,8 +331,9 @@ export interface Run<Config extends object = Record<string, unknown>> {
   /**
    * Records an input of this run, for lineage.
    * @param reference An artifact version, such as `digits:latest`, or a URI.
-   * @returns A directory of read-only links to the files, or null, with a warning, if they are not available
-   *   on this node.
+   * @returns A directory of read-only links to the files, or null, with a warning, if the version does not
+   *   exist.
+   * @throws RankzeroError if the version is damaged, or cannot be found or fetched for a minute.
    */
   use(reference: string): string | null
   /**

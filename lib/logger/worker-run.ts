@@ -8,6 +8,7 @@
  */
 import { writeSync } from 'node:fs'
 import { constants } from 'node:os'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { monotonicMs, sleep, wallMs } from '../base/clock.ts'
 import type { JournalWriter } from '../journal/index.ts'
@@ -20,6 +21,7 @@ import { Capture } from './capture.ts'
 import { OutputLog } from './output.ts'
 import { isPending, noteCrash, runIdOf, waitForAll, waitLater, type Delivery } from './deliveries.ts'
 import { addEndedRun } from './ended-runs.ts'
+import { ledgerPath } from '../ledger/run-paths.ts'
 import type { AgentKeeper } from './keeper.ts'
 import { PodNews } from './pod.ts'
 import { Recorder } from './recorder.ts'
@@ -138,7 +140,11 @@ export class WorkerRun implements Run {
     this.#recorder = recorder
     this.#keeper = keeper
     const owner = { instance: journal.instance, rank: facts.rank }
-    const calls = callsOf(recorder, facts.dir, () => this.dir, owner)
+    const calls = callsOf(recorder, facts.dir, {
+      journal: () => this.#closed || !keeper.canDeliver ? '' : journal.path,
+      isRemote: () => this.dir === null ? this.rank !== this.localRank : !existsSync(ledgerPath(this.dir)),
+      keepAgent: () => this.#closed ? keeper.ensureClosed() : keeper.look(wallMs()),
+    }, owner)
     this.log = calls.log
     this.params = calls.params
     this.text = calls.text

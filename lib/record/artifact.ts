@@ -58,6 +58,8 @@ export interface ArtifactSaid {
   call: number
   /** How often this process had logged that name at that step before. Earlier releases wrote none. */
   repeat?: number
+  /** Counts the calls of this process, and identifies the answer to one. Earlier releases wrote none. */
+  serial?: number
   /** Without a step: that of the last `log()`, unless the script may log a step's metrics after saving. */
   current?: number
   aliases?: string[]
@@ -151,6 +153,8 @@ export interface CommittedVersion {
   lists?: string[]
   /** Of its manifest. Ledgers from before backends took versions have none, and those are not sent. */
   digest?: string
+  /** The records with a `serial` that it was made of, as `instance seq`. */
+  calls?: string[]
   /** The aliases that the run has given it. */
   aliases?: string[]
 }

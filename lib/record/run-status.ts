@@ -251,6 +251,8 @@ export interface ArtifactsStatus {
   references?: ReferenceRead[]
   /** Versions that are stored locally, and have waited too long for a number from their bucket. */
   unnumbered?: (Pick<VersionStatus, 'name' | 'step' | 'call' | 'repeat' | 'at'> & { reference: string })[]
+  /** Versions, as `name:3`, whose upload to the run's bucket was given up. */
+  lost?: string[]
   /** The bucket that has assigned all of these numbers. */
   numberedBy?: string
   /** Grows while the head itself has files read that an agent has left. */

@@ -157,6 +157,7 @@ export class State {
       case 'version':
         this.savedSteps.saved(body)
         return this.artifacts.committed(body)
+      case 'lost-versions': return void (this.artifacts.lost = (body as Notes['lost-versions']).ids)
       case 'damaged': return this.damaged((body as Notes['damaged']).what)
       case 'term': {
         const { term, host } = body as Notes['term']

@@ -78,6 +78,8 @@ export interface Notes {
   part: ArtifactPart
   /** Committed to the registry. */
   version: CommittedVersion
+  /** All versions whose upload to the run's bucket was given up, as `name:3`. */
+  'lost-versions': { ids: string[] }
   /** The run is a fork. The last such note holds. */
   fork: ForkBody
   /** First in a ledger: the one before could not be read, and is now `file`. */
@@ -301,8 +303,10 @@ export interface Audit {
   artifactProblems?: ArtifactProblem[]
 }
 
-/** Assets or versions at one backend: logged = delivered + rejected + pending. */
-export interface FileBooks { logged: number; delivered: number; rejected: number; pending: number }
+/** Assets or versions at one backend: logged = delivered + rejected + pending + lost. */
+export interface FileBooks {
+  logged: number; delivered: number; rejected: number; pending: number; lost?: number
+}
 
 type Stored = number | string
 

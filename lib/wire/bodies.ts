@@ -235,6 +235,14 @@ function isInstanceBeat(value: unknown): boolean {
     && isWhole(logged) && isWhole(lost) && isWhole(backlog)
 }
 
+const [questionId, maybeText] = [z.union([whole, text]), z.optional(z.string())]
+const question = z.object({ instance: id, ask: questionId, reference: maybeText, project: maybeText })
+const answer = z.object({
+  instance: id, to: questionId, version: z.optional(z.nullable(z.string())), warning: maybeText,
+  isProvisional: z.optional(z.literal(true)), content: maybeText, owner: maybeText,
+  progress: z.optional(z.number()),
+})
+
 /** Agent to aggregator. */
 const beatUp = z.object({
   sentAt: ms,
@@ -252,6 +260,9 @@ const beatUp = z.object({
   uploading: z.optional(whole),
   /** Asks for the run's versions, unless they still have this stamp. */
   versions: z.optional(text),
+  /** Those without a final answer (record/answers.ts), and whether the files of a version are being read. */
+  questions: z.optional(z.array(question)),
+  isStoring: z.optional(z.boolean()),
   /** The probed processes of this node. */
   probes: z.optional(z.array(observation)),
   instances: z.array(z.custom<InstanceBeat>(isInstanceBeat)),
@@ -267,6 +278,7 @@ const beatDown = z.object({
   /** Instances of the heartbeat whose rank another process holds. */
   conflicts: z.optional(z.array(id)),
   versions: z.optional(z.object({ run: text, stamp: text, text })),
+  answers: z.optional(z.array(answer)),
   /** One for each entry in `probes` of the heartbeat. */
   probes: z.optional(z.array(probeReply)),
 })

@@ -14,7 +14,8 @@ import { trimCache } from '../../lib/bucket/cache.ts'
 import { readHead } from '../../lib/bucket/heads.ts'
 import { mergeInbox, sendEntries } from '../../lib/bucket/inbox.ts'
 import { ownSource } from '../../lib/bucket/manage.ts'
-import { fetchVersion, numberVersions } from '../../lib/bucket/registry.ts'
+import { fetchVersion } from '../../lib/bucket/fetch-version.ts'
+import { numberVersions } from '../../lib/bucket/registry.ts'
 import type { RunStore } from '../../lib/bucket/store.ts'
 import { Writer } from '../../lib/bucket/writer.ts'
 import { openLedger, type Entry } from '../../lib/ledger/index.ts'
@@ -132,7 +133,7 @@ async function use(store: RunStore, reference: string): Promise<string | undefin
     fetchVersion(store, { is: 'version', parent: '', reference, holder: 0 }),
   )
   const registry = openRegistry(store.parent)
-  const version = registry.find(exact)
+  const version = exact ? registry.find(exact) : null
   const sha256 = version && registry.files(version)[0]!.sha256
   registry.close()
   return sha256 ? readFileSync(contentPath(store.parent, { sha256, size: 0 }), 'utf8') : undefined

@@ -27,6 +27,7 @@ import type { Feed } from '../feed.ts'
 import { isStandby, markConflict } from '../../journal/index.ts'
 import type { Notes } from '../notes.ts'
 import type { Probes } from '../probes/probes.ts'
+import type { Questions } from '../questions.ts'
 import type { Seeker } from '../discovery/seek.ts'
 import { bytesOf } from '../unit.ts'
 
@@ -37,6 +38,8 @@ export interface UplinkOptions {
   feeds: ReadonlyMap<InstanceId, Feed>
   notes: Notes
   probes: Probes
+  questions: Questions
+  isStoring: (now: number) => boolean
   courier: Pick<Courier, 'beat' | 'answered' | 'heard'>
   welcomed(body: Welcome): void
   /** The END is durable at the head. */
@@ -247,6 +250,7 @@ export class Uplink {
         if ('now' in body && body.openRanks !== undefined) this.openRanks = body.openRanks
         if ('now' in body) this.#markConflicts(body.conflicts)
         if ('now' in body && body.probes !== undefined) this.#options.probes.replied(body.probes)
+        if ('now' in body && body.answers !== undefined) this.#options.questions.heard(body.answers)
         this.#do({ type: 'beat', term })
         if ('now' in body && body.versions !== undefined) this.#options.courier.heard(body.versions)
       } else if (type === 'REFUSE') this.#do({ type: 'refuse', body })
@@ -300,6 +304,9 @@ export class Uplink {
     const feed = this.#options.feeds.get(instance)
     const last = this.#lasts.get(instance)
     if (!feed || !last) return
+    // The run may end with this process, and must know its questions by then.
+    this.#options.questions.read(feed)
+    if (this.#options.questions.pending.length > 0) this.#beat(monotonicMs())
     // After a reconnect, the END is repeated before the next heartbeat is due.
     if (this.#options.probes.hasNews) this.flushProbes(monotonicMs())
     const counters = feed.counters()
@@ -339,6 +346,8 @@ export class Uplink {
     const sentAt = this.#beats.ask(wallMs(), monotonicMs())
     const more = { ...endAfter && { endAfter }, ...probes.length > 0 && { probes } }
     if (this.takesFiles) Object.assign(more, this.#options.courier.beat)
+    const questions = this.#options.questions.pending
+    if (questions.length > 0) Object.assign(more, { questions, isStoring: this.#options.isStoring(now) })
     const isSent = this.#send('BEAT', { sentAt, ...agent, ...told, ...more, instances })
     if (!isSent) this.#options.probes.rewind()
     return isSent

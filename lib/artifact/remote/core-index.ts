@@ -47,6 +47,8 @@ export interface Removal {
   at: number
   who: string
   why: string
+  /** The owner of a reservation that was never completed. */
+  lostBy?: string
 }
 
 export interface RemoteIndex {
@@ -59,11 +61,27 @@ export interface RemoteIndex {
   damaged?: string[]
   /** Versions that have their number and their manifests, but not all files. No alias leads to them. */
   pending?: Reservation[]
+  /** By run: the versions that it has read. gc keeps them until that time, and while the run lives. */
+  uses?: Record<string, { digests: string[]; until: number }>
 }
 
 export interface Reservation extends Entry {
   /** The shards of some ranks were never logged. */
   isIncomplete?: true
+  /** The run or guest, and the number of the job that uploads it. Earlier releases wrote neither. */
+  owner?: string
+  job?: number
+  /**
+   * No machine is known to upload it. `abandoned`: a job has resolved aliases without it, so only `sync` may
+   * publish it.
+   */
+  lost?: 'gone' | 'abandoned' | undefined
+}
+
+export function entryOf(reservation: Reservation): Entry {
+  const entry = { ...reservation }
+  for (const field of ['isIncomplete', 'owner', 'job', 'lost'] as const) delete entry[field]
+  return entry
 }
 
 export const emptyIndex = (): RemoteIndex =>
@@ -85,7 +103,7 @@ export function inputOf(input: string, inputs: Entry['inputs'], ids: ReadonlyMap
 export const auditLineOf = ({ name, version, at, who, digest, why }: Removal): AuditLine =>
   ({ name, version, at, who, what: 'remove', detail: `sha256:${digest}, by "${why}"` })
 
-export function indexText({ entries, removed, sweep, foreign, damaged, pending }: RemoteIndex): string {
+export function indexText({ entries, removed, sweep, foreign, damaged, pending, uses }: RemoteIndex): string {
   const aliasesOf = ({ name, project, aliases }: Omit<Entry, 'manifest'>) =>
     aliases.map(([alias]) => ({ name: `${name}:${alias}`, project }))
   const labelOf = labelerOf(entries.flatMap(aliasesOf))
@@ -96,7 +114,7 @@ export function indexText({ entries, removed, sweep, foreign, damaged, pending }
   ])
   return JSON.stringify({
     schemaVersion: 2, mediaType: INDEX_TYPE, manifests: [...own, ...foreign],
-    annotations: { [OF_INDEX]: JSON.stringify({ format: FORMAT, removed, sweep, damaged, pending }) },
+    annotations: { [OF_INDEX]: JSON.stringify({ format: FORMAT, removed, sweep, damaged, pending, uses }) },
   })
 }
 
@@ -108,8 +126,8 @@ export function parseIndex(text: string, uri: string): RemoteIndex {
     const entries = read.manifests.flatMap(({ annotations, ...manifest }) =>
       annotations?.[OF_VERSION] ? [{ ...JSON.parse(annotations[OF_VERSION]) as Entry, manifest }] : [])
     const foreign = read.manifests.filter(({ annotations }) => annotations?.[OF_VERSION] === undefined)
-    const { format, removed, sweep, damaged, pending } = own
-    const optional = { ...damaged && { damaged }, ...pending && { pending } }
+    const { format, removed, sweep, damaged, pending, uses } = own
+    const optional = { ...damaged && { damaged }, ...pending && { pending }, ...uses && { uses } }
     if (format === FORMAT) return { entries, foreign, removed, sweep, ...optional }
   } catch {
     // Every other content has the same remedies.
@@ -179,7 +197,7 @@ export function addEntries(index: RemoteIndex, offered: readonly Entry[]): Entry
     if (entry === undefined) {
       const isFree = offer.version < UNNUMBERED && !taken.has(idOf(offer))
       const free = isFree ? offer.version : (highest.get(offer.name) ?? 0) + 1
-      entry = { ...offer, version: given.get(digest) ?? free, aliases: [] }
+      entry = { ...entryOf(offer), version: given.get(digest) ?? free, aliases: [] }
       index.entries.push(entry)
       present.set(digest, entry)
       take(entry)
@@ -194,8 +212,16 @@ export function addEntries(index: RemoteIndex, offered: readonly Entry[]): Entry
 /** The number of a version whose files may follow later. The same call again changes nothing. */
 export function reserveNumber(index: RemoteIndex, offer: Reservation): number {
   const [digest, pending] = [hexOf(offer.manifest), index.pending ?? []]
-  const known = [...index.entries, ...pending].find(({ manifest }) => hexOf(manifest) === digest)
-    ?? index.removed.find((one) => one.digest === digest)
+  const isIt = ({ manifest }: Entry): boolean => hexOf(manifest) === digest
+  const [entry, reserved] = [index.entries.find(isIt), pending.find(isIt)]
+  // The same files were logged again, perhaps with other aliases or by a later job.
+  if (entry) for (const [alias, at] of offer.aliases) moveAlias(index, entry, alias, at)
+  if (reserved) reserved.aliases = [...new Map([...reserved.aliases, ...offer.aliases])]
+  const isOwn = reserved?.owner === offer.owner
+  if (reserved && (isOwn ? (offer.job ?? 0) >= (reserved.job ?? 0) : reserved.lost)) {
+    Object.assign(reserved, { owner: offer.owner, job: offer.job, lost: undefined })
+  }
+  const known = entry ?? reserved ?? index.removed.find((one) => one.digest === digest)
   if (known !== undefined) return known.version
   // More shards of it have arrived.
   const before = pending.find((one) => one.isIncomplete === true && idOf(one) === idOf(offer))

@@ -11,7 +11,9 @@ import { parseJson } from '../../base/subprocess.ts'
 import { wallMs } from '../../base/clock.ts'
 import type { Rule } from '../../config/core-rules.ts'
 import { S3_OBJECTS_AT_ONCE } from '../../s3/limits.ts'
-import { S3_INDEX_BYTES_MAX, S3_LOCK_MS, S3_SWEEP_MS, S3_UNNEEDED_MAX, S3_UPLOAD_KEEP_MS } from '../limits.ts'
+import {
+  ASSET_SEND_MS, S3_INDEX_BYTES_MAX, S3_LOCK_MS, S3_SWEEP_MS, S3_UNNEEDED_MAX, S3_UPLOAD_KEEP_MS,
+} from '../limits.ts'
 import { mapParallel } from '../../s3/parallel.ts'
 import { judge, type Verdict } from '../core-retention.ts'
 import type { GcReport } from '../gc.ts'
@@ -33,6 +35,10 @@ export interface RemoteGcOptions {
   assetsOf: readonly string[]
   who: string
   isDry: boolean
+  /** In the bucket of the runs: each run, and whether it may go on. */
+  runs?: ReadonlyMap<string, boolean>
+  /** As for a local store. */
+  undelivered?: ReadonlyMap<string, string>
 }
 
 interface Unneeded { digest: string; size: number; since: number }
@@ -79,23 +85,44 @@ class Collector {
 
   /** Takes the versions that no rule keeps out of the index. */
   async #remove(index: RemoteIndex): Promise<Verdict[]> {
-    const { rules, project, who, assetsOf } = this.#options
-    const versions = await versionsOf(this.#store, index, index.entries, this.#configs)
+    const { rules, project, who, assetsOf, runs, undelivered } = this.#options
     const now = this.#store.now()
-    const verdicts = judge(versions, { now, rules, project, needs: () => null, order: byAge })
+    const uses = Object.entries(index.uses ?? {}).filter(([run, { until }]) => until > now || runs?.get(run))
+    if (runs !== undefined) index.uses &&= Object.fromEntries(uses)
+    const users = new Map(uses.flatMap(([run, { digests }]) => digests.map((one) => [one, run] as const)))
+    const needs = ({ digest }: Version): string | null =>
+      users.has(digest) ? `in use by ${users.get(digest)}` : undelivered?.get(digest) ?? null
+    const stopped = await this.#stoppedUploads(index, now)
+    const versions = [...await versionsOf(this.#store, index, index.entries, this.#configs), ...stopped]
+    const verdicts = judge(versions, { now, rules, project, needs, order: byAge })
     const going = new Set<string>()
     for (const verdict of verdicts) {
-      const { name, version, digest, aliases } = verdict.version
+      const { name, version, digest, aliases, state, run } = verdict.version
+      const isInScope = (project ?? verdict.version.project) === verdict.version.project
+      const isOrphan = state === 'incomplete' && isInScope && runs?.has(run) === false
       const isNamed = aliases.length === 0 && assetsOf.map(assetsName).includes(name)
-      if (isNamed) Object.assign(verdict, { keep: [], rule: null })
+      if (isNamed || isOrphan) Object.assign(verdict, { keep: [], rule: null })
       if (verdict.keep.length > 0) continue
       going.add(idOf(verdict.version))
-      const why = verdict.rule?.text ?? '--assets-of'
-      index.removed.push({ name, project: verdict.version.project, version, digest, at: now, who, why })
+      const why = verdict.rule?.text ?? (isOrphan ? 'its run was deleted' : '--assets-of')
+      const removal = { name, project: verdict.version.project, version, digest, at: now, who, why }
+      const isLost = state === 'incomplete' && verdict.version.missing.length === 0
+      index.removed.push({ ...removal, ...isLost && { lostBy: run } })
     }
     index.entries = index.entries.filter((entry) => !going.has(idOf(entry)))
+    index.pending &&= index.pending.filter((entry) => !going.has(idOf(entry)))
     await this.#markNeeded(index)
     return verdicts
+  }
+
+  /** Reservations that no job is uploading. They count as incomplete versions. */
+  async #stoppedUploads(index: RemoteIndex, now: number): Promise<Version[]> {
+    const [{ runs }, { pending = [] }] = [this.#options, index]
+    const lost = new Set(pending.filter((one) => one.lost).map(idOf))
+    const isStopped = (one: Version): boolean =>
+      lost.has(idOf(one)) || (runs !== undefined && !runs.get(one.run) && now - one.at > ASSET_SEND_MS)
+    return (await versionsOf(this.#store, index, pending, this.#configs)).filter(isStopped)
+      .map((one) => ({ ...one, state: 'incomplete', aliases: [] }))
   }
 
   async #markNeeded({ entries, foreign, pending = [] }: RemoteIndex): Promise<void> {

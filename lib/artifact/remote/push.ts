@@ -39,8 +39,8 @@ function describe(parent: string, digest: string): Pick<Entry, 'manifest' | 'con
 export function pushMetrics(store: RemoteStore, versions: readonly Version[]): Promise<void> {
   const verified = versions.filter(({ metricsVerified }) => metricsVerified)
   const metrics = new Map(verified.map((one) => [one.digest, one.metrics]))
-  return store.update(({ entries }) => {
-    for (const entry of entries) {
+  return store.update(({ entries, pending = [] }) => {
+    for (const entry of [...entries, ...pending]) {
       const own = metrics.get(hexOf(entry.manifest))
       if (own !== undefined) entry.metrics = own
     }
@@ -82,8 +82,12 @@ export async function reserveVersions(
  * Each machine with a part of it does that, so the last one succeeds.
  *
  * @param own The version as this machine has it, with newer aliases and metrics.
+ * @param isSync It may publish a version that a later job has abandoned.
+ * @returns False while other machines may still complete it.
  */
-export async function completeVersion(uploader: Uploader, digest: string, own?: Entry): Promise<boolean> {
+export async function completeVersion(
+  uploader: Uploader, digest: string, own?: Entry, isSync = false,
+): Promise<boolean | 'lost'> {
   const { store, parent } = uploader
   const { index } = await store.read()
   const isIt = ({ manifest }: Entry): boolean => hexOf(manifest) === digest
@@ -99,8 +103,11 @@ export async function completeVersion(uploader: Uploader, digest: string, own?: 
     // Another machine may have sent them meanwhile, and missed ours.
     if (uploader.sent.contents > 0) await uploader.send(takeOut(absent, blobs), absent)
   }, (now) => {
-    const tags = [...now.entries, ...now.pending ?? []].find(isIt)?.tags ?? offer.tags
-    if (absent.size === 0) addEntries(now, [{ ...offer, tags }])
+    // Tags and scores may have changed during the upload, and the local aliases may have moved on.
+    const known: Reservation = [...now.entries, ...now.pending ?? []].find(isIt) ?? offer
+    if (known.lost && (absent.size > 0 || (known.lost === 'abandoned' && !isSync))) return 'lost'
+    const aliases = [...known.aliases, ...offer.aliases]
+    if (absent.size === 0) addEntries(now, [{ ...offer, ...known, aliases }])
     return absent.size === 0 || isKnown
   })
 }

@@ -6,7 +6,7 @@ import { mapParallel } from '../../s3/parallel.ts'
 import { arranged, type ArtifactFile } from '../core-files.ts'
 import { Staging, type LaidOut } from '../lay-out.ts'
 import type { Version } from '../types.ts'
-import { hexOf, idsOf, inputOf, type Entry, type RemoteIndex } from './core-index.ts'
+import { entryOf, hexOf, idsOf, inputOf, type Entry, type RemoteIndex } from './core-index.ts'
 import type { RemoteStore } from './store.ts'
 
 /** `configs` keeps what was read for the next call. The result is sorted by name and number. */
@@ -16,13 +16,15 @@ export async function versionsOf(
 ): Promise<Version[]> {
   const ids = idsOf(index)
   const versions = await mapParallel(entries, S3_OBJECTS_AT_ONCE, async (entry): Promise<Version> => {
-    const { manifest, config, inputs, aliases, ...own } = entry
+    const { manifest, config, inputs, aliases, ...own } = entryOf(entry)
+    const isIncomplete = 'isIncomplete' in entry
     const facts = configs.get(config) ?? JSON.parse(String(await store.blob(config))) as Partial<Version>
     configs.set(config, facts)
     const used = (facts.used ?? []).map((input) => inputOf(input, inputs, ids))
     return {
       type: '', step: null, run: '', key: '', metrics: {}, metadata: {}, ...facts, ...own, used,
-      digest: hexOf(manifest), aliases: aliases.map(([alias]) => alias), missing: [], state: 'complete',
+      digest: hexOf(manifest), aliases: aliases.map(([alias]) => alias),
+      missing: isIncomplete ? facts.missing ?? [] : [], state: isIncomplete ? 'incomplete' : 'complete',
       metricsVerified: own.metrics !== undefined,
     }
   })

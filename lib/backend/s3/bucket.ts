@@ -7,10 +7,12 @@ import { completeVersion, offersOf } from '../../artifact/remote/push.ts'
 import type { Uploader } from '../../artifact/remote/uploader.ts'
 import { ARTIFACTS_FOLDER, bucketUrlOf, isBucketRun, MEDIA_FOLDER } from '../../base/bucket-dir.ts'
 import { wallMs } from '../../base/clock.ts'
+import type { CompleteVersion } from '../../record/artifact.ts'
 import { contentOfAsset } from '../../record/index.ts'
 import type { Driver } from '../driver.ts'
-import type { StreamAsset, StreamVersion } from '../port.ts'
+import type { StreamAsset } from '../port.ts'
 import { MEDIA_AT_ONCE, OTHER_NODE_MS } from './limits.ts'
+import { NewestFirst } from './newest-first.ts'
 import { BucketSink } from './sink.ts'
 import { StorageWriter, type Kind } from './storage-writer.ts'
 
@@ -32,7 +34,7 @@ const MEDIA: Kind<StreamAsset> = {
   },
 }
 
-const VERSIONS: Kind<StreamVersion> = {
+const VERSIONS: Kind<CompleteVersion> = {
   can: { ...can, rowsMax: 1 },
   lineOf: ({ name, version, digest }) => `${name}:${version}@${digest}`,
   nameOf: (line) => line.slice(0, line.indexOf('@')),
@@ -44,7 +46,7 @@ const VERSIONS: Kind<StreamVersion> = {
   },
 }
 
-function sendVersion(uploader: Uploader, line: string): Promise<boolean> {
+function sendVersion(uploader: Uploader, line: string): Promise<boolean | 'lost'> {
   const [name = '', , digest = ''] = line.split(/[:@]/)
   const registry = openRegistry(uploader.parent, { make: false })
   try {
@@ -76,7 +78,7 @@ export const driver: Driver = {
     return {
       ...base,
       assets: new StorageWriter(sinks[0], MEDIA),
-      versions: new StorageWriter(sinks[1], VERSIONS, (signal) => sinks[1].finish(signal)),
+      versions: new NewestFirst(sinks[1], VERSIONS),
       close: () => sinks.forEach((sink) => sink.close()),
     }
   },

@@ -95,8 +95,12 @@ function inStore(flags: Flags): Result {
 async function inBucket(flags: Flags): Promise<Result> {
   const { collectRemote } = await import('../../artifact/remote/gc.ts')
   const { inRunsBucket } = await import('./gc-bucket.ts')
+  const runs = flags.remote === undefined ? [...runsWithAssets(dirOf(flags))] : []
+  const living = runs.filter(({ lives }) => lives).map(({ run }) => run)
   const options = {
-    rules: rulesOf(flags).map(parseRule), graceMs: graceOf(flags, []), assetsOf: flags.assetsOf ?? [],
+    ...flags.remote === undefined && { runs: new Map(runs.map(({ run, lives }) => [run, lives])) },
+    ...flags.undelivered !== true && { undelivered: undeliveredIn(runs) },
+    rules: rulesOf(flags).map(parseRule), graceMs: graceOf(flags, living), assetsOf: flags.assetsOf ?? [],
     who: whoAmI(), isDry: flags.dryRun === true, project: projectOf(flags),
   }
   if (flags.remote === undefined) return [await inRunsBucket(dirOf(flags), options), new Map()]

@@ -35,6 +35,8 @@ interface Flags extends Shared, QueryFlags {
   project?: string
   of?: string[]
   agent?: string
+  journal?: string
+  otherNode?: true
 }
 
 /** They fit into the pipe that frames.py makes: it reads them while the next ones are worked out. */
@@ -57,6 +59,8 @@ const readCommand = (): Command => withQueryOptions(command('columns'))
   .argument('[RUN]', 'Run ID, key, name, directory, or latest', 'latest')
   .requiredOption('--what <W>', KINDS.join(', '))
   .option('--metric <GLOB>', 'Include only metrics that match GLOB; repeatable', repeated)
+  .option('--journal <PATH>', 'With --what use or version, the journal of the calling run')
+  .option('--other-node', 'With --journal, the run may be stored on another node')
   .option('--brief', 'With --what status, give metrics as null if the status file omits some')
   .option('--rank <N>', 'Include only points or texts from rank N')
   .option('--role <NAME>', 'Include only rows, points or texts of this role')
@@ -85,7 +89,8 @@ const readCommand = (): Command => withQueryOptions(command('columns'))
       const { describeVersion, useVersion } = await import('../../artifact/use.ts')
       const { value } = findSetting('project', { ...commandSources(), flags: { project: flags.project } })
       const answer = what === 'use' ? useVersion : describeVersion
-      return write(jsonFrame(answer(dirOf(flags), run, value ?? undefined, process.ppid)))
+      const by = { holder: process.ppid, journal: flags.journal ?? '', isRemote: flags.otherNode === true }
+      return write(jsonFrame(answer(dirOf(flags), run, value ?? undefined, by)))
     }
     const found = findRun(dirOf(flags), run)
     if (what === 'status') return write(await (flags.brief ? brief(found) : shown(found, metric)))

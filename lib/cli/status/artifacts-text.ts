@@ -11,7 +11,7 @@ const LISTED_MAX = 3
 export function artifactFields(
   artifacts: ArtifactsStatus = { count: 0, newest: [] }, problems: readonly ArtifactProblem[] = [],
 ): [string, string][] {
-  const { count: all, newest, pending = [], used = [], references = [] } = artifacts
+  const { count: all, newest, pending = [], used = [], references = [], lost = [] } = artifacts
   const last = newest.at(-1)
   const incomplete = newest.filter(({ missing }) => missing !== undefined)
   const read = used.length > LISTED_MAX ? [...used.slice(0, LISTED_MAX), '…'] : used
@@ -26,6 +26,8 @@ export function artifactFields(
       + `${atStep(last.step)}, ${plural(last.files, 'file')}, ${size(last.bytes)}`],
     ...incomplete.slice(-LISTED_MAX).map(({ name, version, step, missing }) =>
       style('red', `${name}:${version}${atStep(step)} is incomplete: no files from ranks ${missing}`)),
+    ...lost.slice(-LISTED_MAX).map((id) =>
+      style('red', `${id} is lost: to finish its upload, run rankzero sync on the machines that logged it`)),
     ...pending.slice(0, LISTED_MAX).map((part) => part.error === undefined ? partText(part)
       : style('red', partText(part))),
     ...pending.length > LISTED_MAX ? [`… ${pending.length - LISTED_MAX} more (see --json)`] : [],

@@ -76,7 +76,7 @@ async function sync(names: string[], flags: Flags, exit: Exit): Promise<void> {
     joinRuns(findRun(dir, names[0]), findRun(dirname(resolve(flags.join)), resolve(flags.join)))
   }
   const { deliverRun } = await import('./copies.ts')
-  const { hasInbox, reindexAndUpload } = await import('./reindex.ts')
+  const { hasInbox, recoverVersions, reindexAndUpload } = await import('./reindex.ts')
   const cli = ownCli(process.env)
   const lockDirs = lockDirsOf(findSetting('lockDir', commandSources()))
   const brought = new Set<Leftover | null>()
@@ -85,6 +85,7 @@ async function sync(names: string[], flags: Flags, exit: Exit): Promise<void> {
   for (const { left, ...target } of await targets({ dir, from, names, all, key, lockDirs })) {
     const place = { cli, lockDirs, env: process.env, dir: target.parent }
     if (target.runDir !== null && await hasInbox(target.runDir)) target.isChanged = true
+    if (target.runDir !== null && await recoverVersions(target.runDir)) target.isChanged = true
     // Two directories of one run name the same.
     const one = await deliverRun(place, { ...target, left: brought.has(left) ? null : left })
     brought.add(left)

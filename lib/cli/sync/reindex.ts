@@ -30,6 +30,20 @@ export async function hasInbox(dir: string): Promise<boolean> {
   return withStore(dirname(dir), (store) => sendLeftovers(store, basename(dir))).catch(() => true)
 }
 
+/** Uploads what this machine has of a run's lost versions. Whether that has completed any. */
+export async function recoverVersions(dir: string): Promise<boolean> {
+  if (!isBucketRun(dir)) return false
+  const { completeUploads, withStore } = await import('../../bucket/index.ts')
+  try {
+    const done = await withStore(dirname(dir), (store) => completeUploads(store, basename(dir)))
+    for (const id of done) say(`completed the upload of ${id}`)
+    return done.length > 0
+  } catch (error) {
+    say(`cannot look for lost artifact versions: ${messageOf(error)}; run rankzero sync again`)
+    return false
+  }
+}
+
 /** `reindex`, also for a run in a bucket. False if its files could not be uploaded. */
 export async function reindexAndUpload(found: FoundRun, lockDir: string): Promise<boolean> {
   const { run, dir } = found

@@ -261,6 +261,9 @@ class Run:
         Returns:
             A directory of read-only links into the store, or the path of a `file:` URI. None for a remote
             URI, or, with a warning, if the version does not exist.
+
+        Raises:
+            RankzeroError: The version is damaged, or could not be found or fetched for a minute.
         """
         raise NotImplementedError
 

@@ -34,6 +34,22 @@ interface Group {
   key: string
   pieces: Map<number, Piece>
   committed: CommittedVersion | null
+  /** The attempt of the ranks whose calls made `committed`. */
+  attempt?: number
+  /** The key of the call that it repeats. */
+  before?: string
+}
+
+/** A call that has no complete version yet. */
+export interface OpenCall {
+  /** As in `CommittedVersion.calls`. */
+  id: string
+  /** The version that has its files, but not those of all ranks. */
+  incomplete: string | null
+  /** The version of the previous call with this name and step, and the files of this one. */
+  repeats: [version: string, part: ArtifactPart] | null
+  /** The live ranks that have yet to log their shards, and whether such a call of theirs has failed. */
+  awaited: () => { ranks: string; hasFailed: boolean }
 }
 
 export interface DueVersion extends Pick<
@@ -44,9 +60,16 @@ export interface DueVersion extends Pick<
   metadata: Record<string, unknown>
   missing: number[]
   parts: { rank: number; part: ArtifactPart }[]
+  calls: string[]
+  /** The last call. */
+  last: Piece
 }
 
 const idOf = (of: string, seq: number): string => `${of} ${seq}`
+const referenceTo = ({ name, version }: CommittedVersion): string => `${name}:${version}`
+
+/** Bounds the memory for the calls of a process whose records were lost. */
+const CALLS_MISSED_MAX = 100_000
 
 export class Artifacts {
   readonly used = new Set<string>()
@@ -66,6 +89,12 @@ export class Artifacts {
   private readonly faults = new Map<string, string>()
   private readonly refusals = new Refusals()
   private readonly members: Members
+  /**
+   * By instance and `serial`: the record of a call until it has a complete version, and then that.
+   * Like the next, it is absent from the snapshots of earlier releases.
+   */
+  private outcomes?: Map<string, (Piece | { version: string } | null)[]>
+  lost?: string[]
 
   constructor(members: Members) {
     this.members = members
@@ -101,24 +130,68 @@ export class Artifacts {
     this.addsNothing(this.records.get(id))
   }
 
-  committed(version: CommittedVersion): void {
+  committed({ calls, ...version }: CommittedVersion): void {
     const group = this.groups.get(version.key)
     if (group === undefined) return
+    const [before, made] = [group.committed, new Set(calls)]
+    const own = [...group.pieces.values()].filter(({ member, seq }) => made.has(idOf(member.instance, seq)))
     group.committed = version
+    if (own[0] !== undefined) group.attempt = attemptOf(own[0].member)
     for (const { member, seq, rank } of group.pieces.values()) {
       if (!version.missing.includes(rank)) this.faults.delete(idOf(member.instance, seq))
     }
     if (version.missing.length > 0) return
-    // Another rank's call may have arrived since the version was due.
-    if (version.lists === undefined || this.isCovered(freshOf(group), version)) this.close(group)
+    this.answer(own, version)
+    // Another call may have arrived since the version was due.
+    const isAll = version.lists ? this.isCovered(freshOf(group), version)
+      : calls === undefined || !freshOf(group).some((piece) => this.isUnanswered(piece))
+    if (isAll) this.close(group, version)
     const { name, digest, aliases = [], step, at: time } = version
-    if (digest === undefined) return
+    const isSent = calls !== undefined && before?.digest === digest && before?.missing.length === 0
+      && aliases.every((one) => before.aliases?.includes(one)) && !this.lost?.includes(referenceTo(version))
+    if (digest === undefined || isSent) return
     this.complete.push({ name, version: version.version, digest, aliases, step, time })
   }
 
-  /** `isLast`: nobody will say or store anything more; who is missing now is missing. */
-  due(isLast: boolean): DueVersion[] {
-    return [...this.active].flatMap((group) => this.dueOf(group, isLast) ?? [])
+  /**
+   * `isLast`: nobody will say or store anything more; who is missing now is missing.
+   * `holdsBack`: whether later calls of a name wait until the files of this one are stored.
+   */
+  due(isLast: boolean, holdsBack = (_: Piece): boolean => false): DueVersion[] {
+    const held = new Set<string>()
+    return [...this.active].flatMap((group) => {
+      const due = this.dueOf(group, isLast)
+      if (due !== null) return held.has(due.name) ? [] : due
+      for (const piece of group.pieces.values()) {
+        if (this.partOf(piece) === undefined && holdsBack(piece)) held.add(piece.said.name)
+      }
+      return []
+    })
+  }
+
+  /** What has become of a `run.artifact()`. Null if its record has not arrived. */
+  outcomeOf(instance: string, serial: number): { version: string } | { error: string } | OpenCall | null {
+    const piece = this.outcomes?.get(instance)?.[serial] ?? null
+    if (piece === null || 'version' in piece) return piece
+    const [id, part] = [idOf(instance, piece.seq), this.partOf(piece)]
+    const group = this.records.get(id)
+    if (part?.error !== undefined) return { error: part.error }
+    if (group?.pieces.get(piece.rank) !== piece || piece.member.state === 'rank-conflict') {
+      return { error: 'another process has taken the place of this rank' }
+    }
+    const [{ committed }, before] = [group, this.groups.get(group.before ?? '')?.committed]
+    const isIn = committed !== null && committed.missing.length > 0 && !committed.missing.includes(piece.rank)
+    return {
+      id, incomplete: isIn && group.attempt === attemptOf(piece.member) ? referenceTo(committed) : null,
+      repeats: before && part ? [referenceTo(before), part] : null,
+      awaited: () => this.awaitedBy(piece, group),
+    }
+  }
+
+  /** Whether a process that has not ended has logged `name:3`. */
+  isOfLiveProcess(id: string): boolean {
+    return [...this.outcomes ?? []].some(([instance, all]) => this.members.get(instance)?.hasEnded === false
+      && all.some((one) => one !== null && 'version' in one && one.version === id))
   }
 
   /** Said, and not stored as far as is known. */
@@ -139,7 +212,7 @@ export class Artifacts {
   }
 
   view(): ArtifactsStatus | null {
-    if (this.groups.size + this.used.size === 0) return null
+    if (this.groups.size + this.used.size + (this.lost?.length ?? 0) === 0) return null
     const groups = [...this.groups.values()]
     const versions = groups.flatMap(({ committed }) => committed ?? [])
     const pending = [...this.active].flatMap((group) => this.pendingOf(group))
@@ -147,6 +220,7 @@ export class Artifacts {
     return {
       ...uris.length > 0 && { references: uris.map((uri) => this.listings.get(uri) ?? { uri }) },
       count: versions.length,
+      ...this.lost?.length ? { lost: this.lost.slice(-ARTIFACTS_SHOWN_MAX) } : {},
       newest: versions.slice(-ARTIFACTS_SHOWN_MAX).map(shownOf),
       ...pending.length === 0 ? {} : { pending: pending.slice(0, ARTIFACTS_SHOWN_MAX) },
       ...this.used.size === 0 ? {} : { used: [...this.used].slice(0, ARTIFACTS_SHOWN_MAX) },
@@ -172,15 +246,21 @@ export class Artifacts {
 
   private said(piece: Piece): void {
     this.refusals.aliases(piece.rank, piece.said)
-    const { name, step, call, repeat } = piece.said
+    const { name, step, call, repeat, serial } = piece.said
     const when = step ?? `${attemptOf(piece.member)}.${call}`
     // Ranks of different roles, and pool processes, do not save shards of one version.
     const { role, isPool } = piece.member.rank!
     const saver = isPool ? [role.name, piece.member.instance] : role.name === DEFAULT_ROLE ? [] : [role.name]
-    const key = JSON.stringify([name, when, ...repeat ? [repeat] : [], ...saver])
-    const group = this.groups.get(key) ?? { key, pieces: new Map<number, Piece>(), committed: null }
+    const keyOf = (nth = 0): string => JSON.stringify([name, when, ...nth ? [nth] : [], ...saver])
+    // The child processes of a rank have its number, and must not replace each other's calls.
+    const other = serial === undefined ? undefined : this.groups.get(keyOf(repeat))?.pieces.get(piece.rank)
+    if (other && (isChild(other.member) || isChild(piece.member))) saver.push(piece.member.instance)
+    const key = keyOf(repeat)
+    const group: Group = this.groups.get(key) ?? { key, pieces: new Map<number, Piece>(), committed: null }
     this.groups.set(key, group)
     group.pieces.set(piece.rank, piece)
+    if (repeat && serial !== undefined) group.before = keyOf(repeat - 1)
+    this.setOutcome(piece, piece)
     this.active.add(group)
     this.records.set(idOf(piece.member.instance, piece.seq), group)
     this.addsNothing(group)
@@ -192,9 +272,45 @@ export class Artifacts {
     const { at } = group.committed
     const pieces = [...group.pieces.values()]
     if (!this.isCovered(pieces, group.committed)) return
-    // A rank waits for a version that was said after its own start.
+    // For a later attempt, the registry decides: the version may have been removed, or lost its aliases.
+    const isLater = ({ member, said }: Piece): boolean =>
+      said.serial !== undefined && attemptOf(member) !== group.attempt
+    if (pieces.some(isLater)) return
+    // The clients of earlier releases wait for a version that was logged after their own start.
     group.committed = { ...group.committed, at: greatest(pieces.map(({ time }) => time), at) }
-    this.close(group)
+    this.close(group, group.committed)
+  }
+
+  private setOutcome({ member, said }: Piece, outcome: Piece | { version: string }): void {
+    const [{ instance }, { serial }] = [member, said]
+    if (serial === undefined) return
+    const outcomes = this.outcomes ??= new Map<string, (Piece | { version: string } | null)[]>()
+    const all = outcomes.get(instance) ?? []
+    if (!Number.isSafeInteger(serial) || serial < 0 || serial > all.length + CALLS_MISSED_MAX) return
+    while (all.length < serial) all.push(null)
+    all[serial] = outcome
+    if (outcomes.set(instance, all).size <= 2 * this.members.recent.length) return
+    const recent = new Set(this.members.recent.map((one) => one.instance))
+    for (const one of outcomes.keys()) if (!recent.has(one)) outcomes.delete(one)
+  }
+
+  private isUnanswered(piece: Piece): boolean {
+    return this.outcomes?.get(piece.member.instance)?.[piece.said.serial ?? -1] === piece
+  }
+
+  private answer(pieces: readonly Piece[], version: CommittedVersion): void {
+    const outcome = { version: referenceTo(version) }
+    for (const piece of pieces) if (this.isUnanswered(piece)) this.setOutcome(piece, outcome)
+  }
+
+  private awaitedBy(piece: Piece, group: Group): ReturnType<OpenCall['awaited']> {
+    const { said: { name, step, sharded }, member: { rank: own } } = piece
+    const there = new Set(freshOf(group).map(({ rank }) => rank))
+    const ranks = own === null || !(sharded ?? this.partOf(piece)?.sharded) ? []
+      : this.ranksOf([piece]).filter((rank) => !there.has(rank) && mayStillSay(own.role, rank))
+    const hasFailed = this.refusals.problems.some((one) =>
+      one.name === name && one.step === step && one.failedRanks.some((rank) => ranks.includes(rank)))
+    return { ranks: ranks.length === 0 ? '' : rankText(ranks), hasFailed }
   }
 
   /** Whether an unsharded version has the files and aliases of these calls. */
@@ -204,7 +320,8 @@ export class Artifacts {
   }
 
   /** A long run has many versions: of a whole one only what was made of it is kept. */
-  private close(group: Group): void {
+  private close(group: Group, version: CommittedVersion): void {
+    this.answer(freshOf(group), version)
     for (const { member, seq } of group.pieces.values()) {
       this.parts.delete(idOf(member.instance, seq))
       this.records.delete(idOf(member.instance, seq))
@@ -232,13 +349,19 @@ export class Artifacts {
       : pieces.map(({ rank }) => rank).filter((rank) => !there.has(rank))
     const sign = signOf(whole, missing)
     const { committed } = group
-    if (whole.length === 0 || (committed?.sign === sign && !addsAlias(pieces, committed))) return null
+    const isKnown = committed?.sign === sign && !addsAlias(pieces, committed)
+      && (missing.length > 0 || !pieces.some((piece) => this.isUnanswered(piece)))
+    if (whole.length === 0 || isKnown) return null
     const lists = isSharded ? undefined : [...new Set(whole.map(({ part }) => part.list!.sha256))]
     if (missing.length > 0 && committed?.missing.length === 0) return null
     const said = new Set(pieces.map(({ rank }) => rank))
     const isAwaited = (rank: number): boolean => !said.has(rank) && mayStillSay(first.member.rank!.role, rank)
     if (!isLast && missing.some(isAwaited)) return null
-    return { ...describe(pieces), key: group.key, sign, missing, parts: whole, ...lists && { lists } }
+    const calls = pieces.filter(({ rank, said: { serial } }) => serial !== undefined && there.has(rank))
+      .map(({ member, seq }) => idOf(member.instance, seq))
+    const last = pieces.reduce((a, b) => b.time > a.time ? b : a)
+    const { key } = group
+    return { ...describe(pieces), key, sign, missing, parts: whole, calls, last, ...lists && { lists } }
   }
 
   private ranksOf(pieces: readonly Piece[]): number[] {
@@ -293,7 +416,7 @@ function freshOf({ pieces }: Group): Piece[] {
 const isNewest = (member: Member, { lives }: Rank): boolean =>
   isChild(member) || lives.findLast((life) => !isChild(life)) === member
 
-type Described = Omit<DueVersion, 'key' | 'sign' | 'lists' | 'missing' | 'parts'>
+type Described = Omit<DueVersion, 'key' | 'sign' | 'lists' | 'missing' | 'parts' | 'calls' | 'last'>
 
 function describe(pieces: readonly Piece[]): Described {
   const { name, type, step, call, repeat } = pieces[0]!.said

@@ -5,21 +5,18 @@ import os
 import re
 import shutil
 from contextlib import suppress
-from time import monotonic, sleep
 from typing import Any, Dict, Iterable, List, Mapping, Optional, Tuple
 
 from .._base.digest import digest_of
-from .._base.limits import ARTIFACT_NAME_CHARS_MAX, ARTIFACT_WAIT_MS, ASSET_CHUNK_BYTES, ASSET_TYPE_CHARS_MAX
+from .._base.limits import ARTIFACT_NAME_CHARS_MAX, ASSET_CHUNK_BYTES, ASSET_TYPE_CHARS_MAX
 from .._base.texts import as_native
-from .._logger.projects import project_of
 from .._logger.versions import Artifact as Handle
 from .._logger.versions import Assembled
 from .._media.assets import path_of
 from .._media.convert import files_below
-from ..errors import RankzeroError
 from ..types import Run
 from . import staging
-from .limits import ARTIFACT_IMPLICIT_WAIT_S, ARTIFACT_UNSEEN_WAIT_S
+from .limits import ARTIFACT_IMPLICIT_WAIT_S
 from .shims import say_once
 
 UNSAFE = r"[%:@/\\\x00-\x1f\x7f-\x9f]|^\s|\s$|^\.(?=\.?$)"
@@ -133,16 +130,9 @@ class Version:
         self._id: Optional[str] = facts and facts["reference"]
 
     def wait(self, timeout: Optional[float]) -> Optional[str]:
-        """Returns `name:3`, "" if the version failed or this node cannot learn of it, or None on timeout."""
-        began = monotonic()
-        while self._id is None and self._handle is not None:
-            self._id = self._handle._find()
-            waited = monotonic() - began
-            if self._id is not None or (timeout is not None and waited >= timeout):
-                break
-            if waited > ARTIFACT_UNSEEN_WAIT_S and not self._handle._statuses():
-                self._id = ""
-            sleep(ARTIFACT_WAIT_MS / 1000)
+        """Returns `name:3`, "" if the version failed, or None on timeout."""
+        if self._id is None and self._handle is not None:
+            self._id = self._handle._wait(timeout)
         return self._id
 
     @property
@@ -269,12 +259,7 @@ def split(reference: str) -> Tuple[List[str], str]:
 
 
 def _describe(run: Run, reference: str) -> Dict[str, Any]:
-    from .._reader.frames import ask_json  # Lazy, for a fast start-up.
+    """Raises LookupError if there is no such version, and RankzeroError if there may be one."""
+    from .._logger.look_up import look_up  # Lazy, for a fast start-up.
 
-    project = project_of(run)
-    scope = [] if project is None else ["--project=%s" % as_native(project)]
-    where = ["--dir", staging.runs_directory(run), *scope]
-    try:
-        return dict(ask_json(["--what", "version", *where, "--", as_native(reference)]))
-    except RankzeroError as error:
-        raise LookupError(str(error)) from None
+    return dict(look_up(run, staging.runs_directory(run), "version", reference))

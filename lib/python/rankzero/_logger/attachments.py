@@ -12,8 +12,8 @@ from .._base.interrupts import is_foreign
 from .._base.limits import NAME_CODEPOINTS_MAX, TAGS_MAX
 from .._base.texts import as_utf8
 from .._base.values import cut_text, is_name, plain, step_of
-from .._journal.writer import now_ms
 from .._media.assets import asset_body, is_facts
+from ..errors import RankzeroError
 from .recorder import PAYLOAD_BYTES_MAX, Recorder
 from .refusals import UNLOGGED_MAX, WHY_SHOWN_MAX
 from .steps import Steps, next_step, take
@@ -21,6 +21,7 @@ from .versions import NONE, Artifact, Assembled, artifact_body, failed_body, use
 
 if TYPE_CHECKING:
     from .alerts import AlertLimiter
+    from .answers import Answers
 
 NAME_BYTES_MAX = 12 * NAME_CODEPOINTS_MAX + 100
 """The size of a name in JSON, with a step."""
@@ -33,7 +34,8 @@ class Attachments:
         """`directory` is the parent of the run directories."""
         self._recorder = recorder
         self._dir = directory
-        self._began = now_ms()
+        self._answers: Optional[Answers] = None
+        self._serial = 0
         self._calls: Dict[Tuple[str, Optional[int]], int] = {}
         """How often each artifact was logged at each step, or without one."""
         self._saved_first: Set[str] = set()
@@ -162,8 +164,10 @@ class Attachments:
     def artifact(
         self, name: str, path: Any, kind: str, step: Optional[int], aliases: Iterable[str],
         metadata: Optional[Mapping[str, Any]], sharded: Optional[bool], policy: str,
-        run_dir: Callable[[], Optional[str]],
+        keep_agent: Callable[[], bool],
     ) -> Artifact:
+        from .answers import Answers  # Lazy, for a fast start-up.
+
         recorder = self._recorder
         try:
             if not recorder.is_open:
@@ -183,23 +187,26 @@ class Attachments:
         with recorder.lock:
             self.last_artifact = name
             self._number_call(name, body, takes_step=not isinstance(path, Assembled))
+            body["serial"], self._serial = self._serial, self._serial + 1
+            answers = self._answers = self._answers or Answers(keep_agent)
+            answers.ask(recorder.journal.path, body["serial"])
         self._submit("artifact", Kind.artifact, body)
-        # A sharded call that only this rank repeats is not committed before the run ends.
-        repeat = None if body.get("sharded") else body["repeat"]
-        return Artifact(run_dir, name, body["step"], body["call"], self._began, repeat)
+        return Artifact(partial(answers.get, body["serial"]), name, body["step"])
 
-    def use(self, reference: str, project: Callable[[], Optional[str]]) -> Optional[str]:
-        body, path = self.resolve(reference, project)
+    def use(self, reference: str, look_up: Callable[[str], Any]) -> Optional[str]:
+        body, path = self.resolve(reference, look_up)
         if body is not None:
             self._submit("use", Kind.artifact, body)
         return path
 
     def resolve(
-        self, reference: str, project: Callable[[], Optional[str]]
+        self, reference: str, look_up: Callable[[str], Any]
     ) -> Tuple[Optional[Dict[str, Any]], Optional[str]]:
         """Returns the body of the record of `use()`, and its result. Both are None after a warning."""
         try:
-            return use_body(project, self._dir, reference)
+            return use_body(look_up, reference)
+        except RankzeroError:
+            raise  # None would tell the script that the version does not exist.
         except Exception as error:
             self._fail("use", error)
             return None, None

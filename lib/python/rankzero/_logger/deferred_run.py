@@ -19,7 +19,6 @@ from . import sigterm
 from .arguments import forgiving
 from .child import ChildRun
 from .config import Config
-from .projects import project_of
 from .standby import StandbyRun, open_standby
 from .summary import Summary
 from .worker_run import WorkerRun
@@ -183,7 +182,7 @@ class DeferredRun(ChildRun):
     def use(self, reference: str = "") -> Optional[str]:
         if not self._defers():
             return super().use(reference)
-        body, path = self._trained._attachments.resolve(reference, partial(project_of, self._trained))
+        body, path = self._trained._attachments.resolve(reference, self._trained._look_up)
         if body is not None:
             self.later(partial(_record_input, body))
         return path

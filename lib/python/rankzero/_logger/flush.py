@@ -107,7 +107,7 @@ def will_restart() -> bool:
 def wait_later(delivery: Delivery, exit: int) -> Delivery:
     """Call before the journal is closed. `exit`: the status that the run ends with."""
     mark = None if exit != 0 and will_restart() else ExitMark.announce(delivery.path)
-    delivery = delivery._replace(mark=mark, has_failed=exit != 0)
+    delivery = delivery._replace(mark=mark, has_failed=exit not in (0, sigterm.EXIT_STATUS))
     with _lock:
         for one in [one for one in _waiting if not one.is_pending()]:
             _waiting.remove(one)

@@ -18,6 +18,7 @@ from .._journal import forks
 
 HOST_PID_NAMESPACE = 0xEFFFFFFC
 """Inode of the host's PID namespace (PROC_PID_INIT_INO)."""
+EXIT_STATUS = 128 + signal.SIGTERM
 
 _pipe: Optional[Tuple[int, int]] = None
 _forking = threading.local()
@@ -73,12 +74,22 @@ def is_received(timeout_ms: Optional[int] = 0) -> bool:
     return any(events & select.POLLIN for _, events in poll.poll(timeout_ms))
 
 
+def received_bytes() -> int:
+    """Grows with each SIGTERM."""
+    if _pipe is None or not is_received():
+        return 0
+    import fcntl  # Lazy, for a fast start-up.
+    import termios
+
+    return memoryview(fcntl.ioctl(_pipe[0], termios.FIONREAD, bytes(4))).cast("i")[0]
+
+
 def terminate() -> None:
     """Does what SIGTERM would have done."""
     faulthandler.unregister(signal.SIGTERM)
     os.kill(os.getpid(), signal.SIGTERM)
     # The kernel discards signals that PID 1 does not handle.
-    os._exit(128 + signal.SIGTERM)
+    os._exit(EXIT_STATUS)
 
 
 def _register(all_threads: bool) -> None:

@@ -11,12 +11,15 @@ from .._journal.writer import now_ms
 from . import sigterm
 from .agent import AgentKeeper
 
+SAME_SIGNAL_MS = 1000
+
 
 class UploadWait:
     def __init__(self, say: Callable[[str], None]) -> None:
         self._say = say
         self._until = 0.0
         self._limit = inf
+        self._first_signal = (0, inf)
         self._shown_at = now_ms()
 
     def is_extended(self, keepers: Iterable[AgentKeeper]) -> bool:
@@ -33,6 +36,10 @@ class UploadWait:
                     if is_due and upload["line"] and now - upload["at"] < UPLOAD_STALL_MS:
                         self._say("uploading " + upload["line"])
                         self._shown_at = now
-        if sigterm.is_received():
+        received, (first, settled_at) = sigterm.received_bytes(), self._first_signal
+        # A platform may send one signal both to a process and to its group.
+        if received and now < settled_at:
+            self._first_signal = (received, min(settled_at, now + SAME_SIGNAL_MS))
+        elif received > first:
             self._limit = min(self._limit, now + UPLOAD_STALL_MS)
         return now < min(self._until, self._limit)

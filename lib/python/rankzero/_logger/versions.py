@@ -3,14 +3,12 @@
 In: a path, bytes, or a reference. Out: the body of a record. Bytes are stored at once; files get a snapshot
 (snapshot.py), which the agent of the node stores later.
 """
-import json
 import os
 import re
-from contextlib import suppress
 from time import monotonic, sleep
-from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Tuple
+from typing import Any, Callable, Dict, Iterable, Mapping, Optional, Sequence, Tuple
 
-from .._base.limits import ARTIFACT_ERROR_CHARS_MAX, ARTIFACT_NAME_CHARS_MAX, ARTIFACT_WAIT_MS
+from .._base.limits import ANSWER_POLL_MS, ARTIFACT_ERROR_CHARS_MAX, ARTIFACT_NAME_CHARS_MAX
 from .._base.messages import say_line
 from .._base.texts import as_native, as_utf8
 from .._base.values import step_of
@@ -29,79 +27,42 @@ class Artifact:
         step: The step that was passed, or None.
     """
 
-    def __init__(
-        self, look: Callable[[], Optional[str]], name: str, step: Optional[int], call: int, since: float,
-        repeat: Optional[int] = None,
-    ) -> None:
+    def __init__(self, answer: Callable[[], Any], name: str, step: Optional[int]) -> None:
         self.name = name
         self.step = step
-        self._look = look
-        self._call = call
-        self._since = since
-        self._repeat = repeat
+        self._answer = answer
 
     def wait(self, timeout: Optional[float] = None) -> Optional[str]:
         """Blocks until the version is stored. `rankzero status` shows what is still missing.
 
         Args:
-            timeout: Seconds to wait; unlimited by default. Always pass one on a node that shares neither the
-                run directory nor a bucket, where the call never learns the result.
+            timeout: Seconds to wait; by default, as long as the version makes progress.
 
         Returns:
             The version as `name:3`, or None on timeout or failure. A bucket that has not assigned a
             number within 10 s gives `name@sha256:…`, which `use()` accepts too.
         """
+        return self._wait(timeout) or None
+
+    def _wait(self, timeout: Optional[float]) -> Optional[str]:
+        """Returns "" if there is no version, and None on timeout."""
         until = None if timeout is None else monotonic() + timeout
         while True:
-            found = self._find()
-            if found is not None:
-                return found or None
+            answer = self._answer()
+            if answer is not None:
+                warning = answer.pop("warning", None)
+                if warning:
+                    say_line(None, "artifact %s: %s" % (self.name, warning))
+                return answer["version"] or ""
             if until is not None and monotonic() >= until:
                 return None
-            sleep(ARTIFACT_WAIT_MS / 1000)
-
-    def _find(self) -> Optional[str]:
-        """The version; "": there will be none."""
-        if self.name == "":
-            return ""
-        return next((one for one in map(self._find_in, self._statuses()) if one is not None), None)
-
-    def _statuses(self) -> List[Dict[str, Any]]:
-        """In a bucket, the run directory may only show another job, and the agent brings the versions."""
-        (parent, run), found = os.path.split(self._look() or ""), []
-        for name in (".versions/%s.json" % run, run + "/status.json") if run else ():
-            with suppress(OSError, ValueError), open(os.path.join(parent, name), encoding="utf-8") as file:
-                found.append(json.load(file))
-        # A resumed run has the last job's status until its new aggregator has started.
-        since = self._since
-        return [one for one in found if "bucket" not in one and one.get("updatedAt", since) >= since]
-
-    def _find_in(self, status: Mapping[str, Any]) -> Optional[str]:
-        said = status.get("artifacts") or {}
-        for one in reversed(said.get("newest", [])):
-            if self._is_it(one) and one["at"] >= self._since:
-                return "%s:%d" % (one["name"], one["version"])
-        for one in reversed(said.get("unnumbered", [])):
-            if self._is_it(one) and one["at"] >= self._since:
-                say_line(None, "artifact %s: the bucket has not assigned a version number yet, so wait() "
-                         "returns a digest reference" % self.name)
-                return str(one["reference"])
-        is_over = status.get("state") == "ended"
-        failed = any(self._is_it(one) and "error" in one for one in said.get("pending", []))
-        return "" if is_over or failed else None
-
-    def _is_it(self, one: Mapping[str, Any]) -> bool:
-        if one["name"] != self.name:
-            return False
-        if self.step is None:
-            return one.get("call") == self._call
-        return one["step"] == self.step and self._repeat in (None, one.get("repeat", 0))
+            sleep(ANSWER_POLL_MS / 1000)
 
     def __repr__(self) -> str:
         return "<rankzero artifact %s%s>" % (self.name, "" if self.step is None else ", step %d" % self.step)
 
 
-NONE = Artifact(lambda: None, "", None, 0, 0)
+NONE = Artifact(lambda: {"version": None}, "", None)
 """Of a call that says nothing."""
 
 
@@ -158,20 +119,14 @@ def failed_body(name: Any, step: Any, error: str) -> Optional[Dict[str, Any]]:
     return {"failed": {"name": name[:ARTIFACT_NAME_CHARS_MAX], "step": number, "error": error}}
 
 
-def use_body(
-    project_of: Callable[[], Optional[str]], directory: str, reference: Any
-) -> Tuple[Dict[str, Any], Optional[str]]:
+def use_body(look_up: Callable[[str], Any], reference: Any) -> Tuple[Dict[str, Any], Optional[str]]:
     """Which version that is now, and where its files are; of a URI, where this machine has them."""
     if not isinstance(reference, str):
         raise ValueError("the reference must be a str, such as digits:latest or s3://bucket/key")
     if re.match(URI, reference):
         path = path_of(reference) if reference.startswith("file:") else None
         return {"use": reference}, path
-    from .._reader.frames import ask_json  # Trainers start without it.
-
-    project = project_of()
-    scope = [] if project is None else ["--project=%s" % as_native(project)]
-    found = ask_json(["--what", "use", "--dir", directory, *scope, "--", as_native(reference)])
+    found = look_up(reference)
     body = {"use": reference, "version": found["version"], "digest": found["digest"]}
     return body, found["path"] and as_native(found["path"])
 

@@ -447,14 +447,12 @@ class WorkerRun(Run, RunState):
         sharded: Optional[bool] = None, policy: str = "mutable",
     ) -> Artifact:
         return self._attachments.artifact(
-            name, path, type, step, aliases, metadata, sharded, policy, lambda: self.dir
+            name, path, type, step, aliases, metadata, sharded, policy, self._keep_agent
         )
 
     @_public
     def use(self, reference: str = "") -> Optional[str]:
-        from .projects import project_of
-
-        return self._attachments.use(reference, lambda: project_of(self))
+        return self._attachments.use(reference, self._look_up)
 
     @_public
     def histogram(self, name: str, values: Any, step: Optional[int] = None) -> None:
@@ -514,6 +512,27 @@ class WorkerRun(Run, RunState):
         delivery = self._lifecycle.delivery
         known = self._journal.run_id() or self._lifecycle.facts.run
         return known or (None if delivery is None else delivery.run_id())
+
+    def _look_up(self, reference: str) -> Any:
+        from .look_up import look_up  # Lazy, for a fast start-up.
+
+        return look_up(self, self._dir, "use", reference)
+
+    def _caller_flags(self) -> List[str]:
+        """See `Caller` in lib/artifact/use.ts."""
+        path, run = self._recorder.journal.path, self._known_id()
+        if not (path and self._recorder.is_open and self._keep_agent()):
+            return []
+        ledger = os.path.join(self._dir, run or "", "ledger.sqlite")
+        has_store = self.rank == self.local_rank if run is None else os.path.exists(ledger)
+        return ["--journal=" + path, *(() if has_store else ("--other-node",))]
+
+    def _keep_agent(self) -> bool:
+        keeper = self._lifecycle.keeper
+        # A thread does it while the run is open.
+        if not self._recorder.is_open and self._heir is None:
+            keeper.ensure_closed()
+        return keeper.can_deliver
 
     def _expects_answer(self) -> bool:
         if self._recorder.is_open:

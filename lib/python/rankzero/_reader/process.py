@@ -3,6 +3,7 @@
 import atexit
 import json
 import os
+import re
 import selectors
 import subprocess
 import sys
@@ -10,6 +11,7 @@ from contextlib import suppress
 from time import monotonic
 from typing import Any, Dict, List, Optional, Tuple
 
+from .._base.messages import say_line
 from ..errors import RankzeroError
 
 PIPE_BYTES = 1 << 20
@@ -18,6 +20,8 @@ SET_PIPE_SIZE = 1031
 """F_SETPIPE_SZ of <linux/fcntl.h>, which Python has a name for since 3.10."""
 REUSE_S = 10
 """Shorter than IDLE_MS in lib/cli/export/columns-loop.ts."""
+PROGRESS = re.compile(rb"rankzero: (waiting for artifact .*)\n")
+"""Printed at once. See lib/artifact/patience.ts."""
 
 _idle: Dict[int, "ReaderProcess"] = {}
 """By the ID of the process that started it. A thread takes it out to use it, so no lock is needed."""
@@ -105,8 +109,11 @@ class ReaderProcess:
                 self._process.kill()
 
     def _read_stderr(self) -> bool:
-        self._stderr.append(os.read(self._err, PIPE_BYTES))
-        return bool(self._stderr[-1])
+        data = os.read(self._err, PIPE_BYTES)
+        for line in PROGRESS.findall(data):
+            say_line(None, line.decode("utf-8", "replace"))
+        self._stderr.append(PROGRESS.sub(b"", data))
+        return bool(data)
 
 
 def kept_or_new(command: List[str], arguments: List[str]) -> ReaderProcess:

@@ -8,9 +8,11 @@ from types import SimpleNamespace
 from typing import Any, Dict, List, Mapping, NamedTuple, Optional
 
 from ..._media.convert import content_of
+from ...errors import RankzeroError
 from ...types import Run
 from .. import versions
 from ..shims import missing
+from .names import CometException
 
 VERSION_KEY = "comet.version"
 """The metadata key of a version string that the script chose."""
@@ -169,10 +171,13 @@ def log_model_version(run: Run, name: str, files: Mapping[str, Any], metadata: A
 
 
 def get_artifact(run: Run, reference: str, version_or_alias: Optional[str]) -> LoggedArtifact:
-    """`reference`: `[workspace/]name[:version_or_alias]`. Raises LookupError."""
+    """`reference`: `[workspace/]name[:version_or_alias]`. Raises LookupError or CometException."""
     path, which = versions.split(reference)
-    version = find(run, path[-1], str(version_or_alias or which))
-    run.use(version.id)
+    try:
+        version = find(run, path[-1], str(version_or_alias or which))
+        run.use(version.id)
+    except RankzeroError as error:
+        raise CometException(str(error)) from error
     return LoggedArtifact(path[-1], version.facts["type"], version)
 
 

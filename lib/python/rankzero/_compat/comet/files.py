@@ -13,7 +13,7 @@ from ..._media import convert as made
 from ...types import Run
 from ..large_files import is_too_large
 from .artifacts import log_model_version
-from .names import ConfusionMatrix
+from .names import CometException, ConfusionMatrix
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -27,6 +27,7 @@ def safe(method: F) -> F:
     parameters = inspect.signature(method).parameters
     takes_all = any(one.kind is inspect.Parameter.VAR_KEYWORD for one in parameters.values())
     writes = method.__name__.startswith(("log_", "set_name", "set_model", "add_", "get_artifact"))
+    is_lookup = method.__name__ == "get_artifact"
 
     @functools.wraps(method)
     def call(self: "Files", *args: Any, **kwargs: Any) -> Any:
@@ -40,7 +41,8 @@ def safe(method: F) -> F:
                                "this argument is not supported and is ignored")
             return method(self, *args, **kwargs)
         except Exception as error:
-            if is_foreign(error):
+            # None would tell the script that the artifact does not exist.
+            if is_foreign(error) or (isinstance(error, CometException) and is_lookup):
                 raise
             self._say_once(method.__name__, "%s: %s" % (type(error).__name__, error))
             return None

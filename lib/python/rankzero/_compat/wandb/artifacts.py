@@ -6,6 +6,7 @@ from typing import Any, Optional
 
 from ..._base import active_run
 from ..._base.patches import replace
+from ...errors import RankzeroError
 from ...types import Run, SilentRun
 from .. import staging, versions
 from ..large_files import log_copy
@@ -57,7 +58,7 @@ def log_artifact(
     """
     try:
         contents = _contents_of(artifact)
-    except LookupError as error:
+    except (LookupError, RankzeroError) as error:
         say_once("wandb", "log_artifact(%r)" % artifact.name, str(error))
         return artifact
     name = artifact.name.partition(":")[0] if is_beside else artifact._name
@@ -98,8 +99,15 @@ def use_artifact(run: Run, artifact_or_name: Any, type: Optional[str] = None, al
     elif not isinstance(artifact, Logged):
         log_artifact(run, artifact, aliases)
     if not isinstance(run, SilentRun) and artifact._rankzero.is_stored():
-        run.use(artifact._rankzero.id)
+        try:
+            run.use(artifact._rankzero.id)
+        except RankzeroError as error:
+            raise _comm_error(str(error)) from error
     return artifact
+
+
+def _comm_error(why: str) -> Any:
+    return getattr(sys.modules.get("wandb.errors") if _real_class else None, "CommError", Error)(why)
 
 
 def find_artifact(run: Run, reference: str, type: Optional[str] = None) -> Any:
@@ -108,10 +116,11 @@ def find_artifact(run: Run, reference: str, type: Optional[str] = None) -> Any:
     position = int(which[1:]) if re.fullmatch(r"v\d+", which) else which
     try:
         version = versions.find(run, path[-2] if len(path) > 1 else None, path[-1], position)
+    except RankzeroError as error:
+        raise _comm_error(str(error)) from error
     except LookupError as error:
-        real = sys.modules.get("wandb.errors") if _real_class else None
         why = "artifact %r is not in the local store, and W&B is not contacted: %s" % (reference, error)
-        raise getattr(real, "CommError", Error)(why) from None
+        raise _comm_error(why) from None
     facts = version.facts
     if type is not None and type != facts["type"]:
         raise ValueError("%s has the type %r, not %r" % (reference, facts["type"], type))

@@ -1,0 +1,76 @@
+/** Takes the questions of this node's processes to the aggregator, and its answers back (journal/answers.ts). */
+import { existsSync } from 'node:fs'
+import { AnswerFile } from '../journal/answers.ts'
+import { answersPath } from '../journal/place.ts'
+import { isRunning } from '../journal/process.ts'
+import type { Addressed, Answer, Question } from '../record/answers.ts'
+import type { Feed } from './feed.ts'
+
+export class Questions {
+  readonly #feeds: ReadonlyMap<string, Feed>
+  readonly #open = new Map<string, { file: AnswerFile; origin: Feed['origin'] }>()
+
+  constructor(feeds: ReadonlyMap<string, Feed>) {
+    this.#feeds = feeds
+  }
+
+  /** How many processes may still wait for an answer. */
+  get count(): number {
+    return this.#open.size
+  }
+
+  get pending(): Addressed<Question>[] {
+    return [...this.#open].flatMap(([instance, { file }]) =>
+      [...file.questions.values()].map((question) => ({ ...question, instance })),
+    )
+  }
+
+  /** Returns whether the process has a new question. */
+  read({ instance, origin, reader }: Feed): boolean {
+    if (reader === null || origin.role !== 'worker') return false
+    return attempt(() => {
+      if (!this.#open.has(instance) && existsSync(answersPath(reader.path)))
+        this.#open.set(instance, { file: new AnswerFile(reader.path), origin })
+      return this.#open.get(instance)?.file.read()
+    })
+  }
+
+  heard(answers: readonly Addressed<Answer>[]): void {
+    for (const { instance, ...answer } of answers) {
+      const file = this.#open.get(instance)?.file
+      const isKnown = answer.isProvisional && file?.answers.get(answer.to)?.version === answer.version
+      if (file?.questions.has(answer.to) && !isKnown) attempt(() => file.add(answer))
+    }
+    for (const { file } of this.#open.values()) {
+      attempt(() => (file.read(), file.touch()))
+      for (const id of file.answers.keys()) if (!file.questions.has(id)) file.answers.delete(id)
+    }
+  }
+
+  /** Closes the files of delivered journals, unless an answer may still come and be read. */
+  release(isConnected: boolean): void {
+    for (const [instance, { file, origin }] of this.#open) {
+      if (this.#feeds.has(instance)) continue
+      const isAwaited = [...file.questions.keys()].some((id) => !file.answers.has(id))
+      if (isConnected && isAwaited && isRunning(origin.pid, origin.procStart)) continue
+      attempt(() => file.add({ isOver: true }))
+      file.close()
+      this.#open.delete(instance)
+    }
+  }
+
+  close(): void {
+    this.release(false)
+    for (const { file } of this.#open.values()) file.close()
+    this.#open.clear()
+  }
+}
+
+/** If shared memory is full, the process reports that it has got no answer. */
+function attempt(work: () => unknown): boolean {
+  try {
+    return work() === true
+  } catch {
+    return false
+  }
+}

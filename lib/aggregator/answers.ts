@@ -1,0 +1,128 @@
+/** Answers `wait()` and `use()` for the processes of all nodes (journal/answers.ts). */
+import { ANSWER_SILENCE_MS } from '../artifact/limits.ts'
+import { monotonicMs } from '../base/clock.ts'
+import type { Entry } from '../ledger/index.ts'
+import type { Addressed, Answer, Question } from '../record/answers.ts'
+import type { OpenCall } from '../state/metadata/artifacts.ts'
+import { LONE_SHARD_MS, OTHER_SHARDS_MS } from './limits.ts'
+import type { Part } from './part.ts'
+import type { Versions, VersionsOptions } from './versions.ts'
+
+type Result = Omit<Answer, 'to'>
+type Send = (answers: Addressed<Answer>[]) => void
+
+/** The open questions of one process, each with the time at which it was first heard. */
+interface Asker {
+  questions: Map<Question['ask'], { question: Question; since: number }>
+  send: Send
+}
+
+const NO_NUMBER = 'the bucket has not assigned a version number yet, so wait() returns a digest reference'
+
+const notStored = (why: string): Result => ({
+  version: null,
+  warning: `${why}, so wait() returns no version. See rankzero status`,
+})
+
+export class Answers implements Part {
+  readonly #run: Pick<VersionsOptions, 'state' | 'uploader'>
+  readonly #versions: Versions
+  readonly #askers = new Map<string, Asker>()
+  /** When an agent last reported that it is reading the files of a version. */
+  #storingAt = -Infinity
+  #isOver = false
+
+  constructor(run: Pick<VersionsOptions, 'state' | 'uploader'>, versions: Versions) {
+    this.#run = run
+    this.#versions = versions
+  }
+
+  /**
+   * Returns the answers that are ready. An agent repeats its open questions in each heartbeat.
+   * @param send Gets later answers, for which the run may not live until the next heartbeat.
+   */
+  ask(questions: readonly Addressed<Question>[], isStoring: boolean, send: Send): Addressed<Answer>[] {
+    const [now, askers] = [monotonicMs(), new Map<string, Asker>()]
+    if (isStoring) this.#storingAt = now
+    for (const { instance, ...question } of questions) {
+      const asker: Asker = askers.get(instance) ?? { questions: new Map(), send }
+      const since = this.#askers.get(instance)?.questions.get(question.ask)?.since ?? now
+      askers.set(instance, asker)
+      asker.questions.set(question.ask, { question, since })
+    }
+    for (const [instance, asker] of askers) this.#askers.set(instance, asker)
+    return this.#answer(askers)
+  }
+
+  applied(entry: Entry): void {
+    if (entry.type !== 'note' || entry.kind !== 'version') return
+    this.#pushing ??= setImmediate(() => this.#push())
+  }
+
+  #pushing: NodeJS.Immediate | undefined
+
+  finish(): Promise<void> {
+    this.#isOver = true
+    return Promise.resolve(this.#push())
+  }
+
+  close(): void {
+    clearImmediate(this.#pushing)
+  }
+
+  #push(): void {
+    this.#pushing = undefined
+    const byAgent = new Map<Send, Map<string, Asker>>()
+    for (const [instance, asker] of this.#askers)
+      byAgent.set(asker.send, (byAgent.get(asker.send) ?? new Map<string, Asker>()).set(instance, asker))
+    for (const [send, askers] of byAgent) {
+      const answers = this.#answer(askers)
+      if (answers.length > 0) send(answers)
+    }
+  }
+
+  #answer(askers: ReadonlyMap<string, Asker>): Addressed<Answer>[] {
+    const answers: Addressed<Answer>[] = []
+    for (const [instance, { questions }] of askers) {
+      for (const [to, { question, since }] of questions) {
+        const result =
+          typeof to === 'number'
+            ? this.#resultOf(instance, to, since)
+            : this.#versions.resolve(instance, question)
+        if (result === null) continue
+        answers.push({ ...result, to, instance })
+        if (!result.isProvisional) questions.delete(to)
+      }
+      if (questions.size === 0) this.#askers.delete(instance)
+    }
+    return answers
+  }
+
+  /** Null while the call may still get a version soon. */
+  #resultOf(instance: string, serial: number, since: number): Result | null {
+    const found = this.#run.state.artifacts.outcomeOf(instance, serial)
+    if (found !== null && 'version' in found) return found
+    if (found !== null && 'error' in found) return notStored(found.error)
+    const idleMs = this.#isOver ? Infinity : monotonicMs() - Math.max(since, this.#storingAt)
+    const isLost = idleMs >= ANSWER_SILENCE_MS
+    const result = found
+      ? this.#meanwhile(found, idleMs)
+      : isLost && notStored('the call has not reached the aggregator')
+    return result ? { ...result, isProvisional: true } : null
+  }
+
+  #meanwhile(call: OpenCall, idleMs: number): Result | null {
+    const unnumbered = this.#run.uploader?.numbers.referenceOf(call.id, this.#isOver)
+    if (unnumbered !== undefined)
+      return unnumbered === null ? null : { version: unnumbered, warning: NO_NUMBER }
+    if (call.incomplete !== null)
+      return { version: call.incomplete, warning: `${call.incomplete} lacks the files of some ranks` }
+    if (idleMs < LONE_SHARD_MS) return null
+    const { ranks, hasFailed } = call.awaited()
+    if (ranks === '') return idleMs < ANSWER_SILENCE_MS ? null : notStored('its files are not in the store')
+    const why = `ranks ${ranks} have not logged their shards`
+    const earlier = call.repeats && this.#versions.contains(...call.repeats) ? call.repeats[0] : null
+    if (earlier !== null) return { version: earlier, warning: `${why} again, so wait() returns ${earlier}` }
+    return hasFailed || idleMs >= OTHER_SHARDS_MS ? notStored(why) : null
+  }
+}

@@ -1,0 +1,73 @@
+/**
+ * Uploads the newest version of each name before the backlog, because a resume needs only that one.
+ * The outbox still goes through the versions in order, and finds some of them done.
+ */
+import { monotonicMs } from '../../base/clock.ts'
+import type { CompleteVersion } from '../../record/artifact.ts'
+import type { Outcome, StreamVersion } from '../port.ts'
+import { OVERTAKE_AFTER_MS } from './limits.ts'
+import type { BucketSink } from './sink.ts'
+import { StorageWriter, type Kind } from './storage-writer.ts'
+
+export class NewestFirst extends StorageWriter<StreamVersion> {
+  readonly #sink: BucketSink
+  readonly #kind: Kind<CompleteVersion>
+  /** The outbox is at the first of them. */
+  #backlog: readonly CompleteVersion[] = []
+  /** Those that were sent out of turn, and whether that has completed them. */
+  readonly #early = new WeakMap<CompleteVersion, boolean>()
+  #sending: { next: CompleteVersion | undefined; isOld: boolean; at: number; abort: AbortController } | null =
+    null
+
+  constructor(sink: BucketSink, kind: Kind<CompleteVersion>) {
+    super(sink, kind, (signal) => sink.finish(signal))
+    this.#sink = sink
+    this.#kind = kind
+  }
+
+  /** Before the job ends, an upload that was the newest at its start is finished, or none might ever be. */
+  prioritize(backlog: readonly CompleteVersion[], isEnding: boolean): CompleteVersion[] {
+    const sending = this.#sending
+    this.#backlog = backlog
+    const mayYield = sending && (isEnding || sending.isOld) && monotonicMs() - sending.at >= OVERTAKE_AFTER_MS
+    if (mayYield && this.#next() !== sending.next) sending.abort.abort()
+    return backlog.filter((one) => this.#early.get(one) !== true)
+  }
+
+  override async write(data: Uint8Array, signal: AbortSignal): Promise<Outcome> {
+    for (;;) {
+      const [next, abort, [own, ...later]] = [this.#next(), new AbortController(), this.#backlog]
+      const isOld = next === undefined && later.some(({ name }) => name === own?.name)
+      const stop = (): void => abort.abort(signal.reason)
+      signal.throwIfAborted()
+      signal.addEventListener('abort', stop)
+      this.#sending = { next, isOld, at: monotonicMs(), abort }
+      try {
+        const outcome = await (next ? this.#sendEarly(next, abort.signal) : super.write(data, abort.signal))
+        if (outcome !== null && (outcome.is === 'done' || !abort.signal.aborted)) return outcome
+      } catch (error) {
+        if (!abort.signal.aborted) throw error
+      } finally {
+        signal.removeEventListener('abort', stop)
+        this.#sending = null
+      }
+    }
+  }
+
+  #next(): CompleteVersion | undefined {
+    const names = new Set<string>()
+    return this.#backlog.findLast(
+      (one, i) => i > 0 && names.size < names.add(one.name).size && !this.#early.has(one),
+    )
+  }
+
+  /** Null to go on. A lasting failure is reported when the outbox gets to that version. */
+  async #sendEarly(version: CompleteVersion, signal: AbortSignal): Promise<Outcome | null> {
+    const outcome = await this.#sink.attempt(signal, async (uploader) => {
+      const absent = await this.#kind.send(uploader, [this.#kind.lineOf(version)])
+      this.#early.set(version, absent.length === 0)
+    })
+    if ('stuck' in outcome && !signal.aborted) this.#early.set(version, false)
+    return this.#early.has(version) ? null : outcome
+  }
+}

@@ -1,0 +1,239 @@
+/**
+ * Resolves a reference in the bucket's index, once, and brings that version to this machine.
+ *
+ * Local versions do not take part, so all machines of a job get the same answer. The reservations of the
+ * caller's own job count as versions, and those of other jobs only when they are complete.
+ */
+import { mkdirSync, statSync, utimesSync } from 'node:fs'
+import { join } from 'node:path'
+import { digestIn, digestReference } from '../artifact/core-names.ts'
+import { resolveReference } from '../artifact/core-projects.ts'
+import { isThere } from '../artifact/index.ts'
+import { ANSWER_POLL_MS, AGGREGATOR_ABSENT_MS, ASSET_SEND_MS } from '../artifact/limits.ts'
+import { filesIn } from '../artifact/manifests.ts'
+import { NO_AGGREGATOR, Patience } from '../artifact/patience.ts'
+import {
+  addEntries,
+  hexOf,
+  idOf,
+  lookupOf,
+  type RemoteIndex,
+  type Reservation,
+} from '../artifact/remote/core-index.ts'
+import { monotonicMs, sleep, wallMs } from '../base/clock.ts'
+import { RankzeroError } from '../base/errors.ts'
+import { AnswerFile } from '../journal/answers.ts'
+import type { Download } from '../ledger/fetcher.ts'
+import { tryLock } from '../ledger/lockdb.ts'
+import type { Answer } from '../record/answers.ts'
+import { pin, trimCache } from './cache.ts'
+import { digestsOf, fetchBlobs } from './contents.ts'
+import { DOWNLOAD_TRIES, KEY_POLL_MS, URGENT_COMMIT_MS } from './limits.ts'
+import { fetchManifests, indexOf, mirrorVersions, withRegistry } from './registry.ts'
+import { isLasting, type RunStore } from './store.ts'
+
+type Wanted = Extract<Download, { is: 'version' }>
+
+const SYNC = 'wait for its job, or run rankzero sync on the machines that logged it'
+
+/**
+ * Resolves to the digest reference of the version, or to '' if there is none.
+ * @throws RankzeroError UNAVAILABLE or DAMAGED if that is unknown, or its files cannot be had.
+ */
+export async function fetchVersion(store: RunStore, wanted: Wanted): Promise<string> {
+  const fetch = new VersionFetch(store, wanted)
+  try {
+    // A request may hang for longer than the caller is to wait.
+    return await Promise.race([fetch.run(), fetch.watch()])
+  } finally {
+    fetch.close()
+  }
+}
+
+const isExact = (reference: string): boolean => digestIn(reference) !== undefined || /:v?\d+$/.test(reference)
+
+function resolve(index: RemoteIndex, { reference, project }: Wanted, owner?: string): Reservation | null {
+  const [digest, { entries, pending = [] }] = [digestIn(reference), index]
+  const all = [...entries, ...pending]
+  if (digest !== undefined) return all.find(({ manifest }) => hexOf(manifest) === digest) ?? null
+  if (isExact(reference)) return resolveReference(reference, lookupOf({ ...index, entries: all }), project)
+  const view = structuredClone(index)
+  addEntries(
+    view,
+    pending.filter((one) => owner !== undefined && one.owner === owner && !one.lost && !one.isIncomplete),
+  )
+  return resolveReference(reference, lookupOf(view), project)
+}
+
+class VersionFetch {
+  readonly #store: RunStore
+  readonly #wanted: Wanted
+  readonly #patience: Patience
+  #answers: AnswerFile | undefined
+  #question: (() => Answer | undefined) | undefined
+  #job: Answer | undefined
+  #target: Reservation | null = null
+  /** The bytes of this attempt, the most of any, and the failures since that last grew. */
+  readonly #bytes = { now: 0, most: 0, failures: 0 }
+  #isClosed = false
+
+  constructor(store: RunStore, wanted: Wanted) {
+    this.#store = store
+    this.#wanted = wanted
+    this.#patience = new Patience(wanted.reference, wanted.use === undefined)
+  }
+
+  async run(): Promise<string> {
+    const { reference, use } = this.#wanted
+    let found = digestIn(reference) === undefined ? null : this.#local()
+    while (found === null && !this.#isClosed) {
+      found = await this.#attempt().catch((error: unknown) => {
+        if (use === undefined || !(error instanceof RankzeroError) || isLasting(error)) throw error
+        this.#patience.state = { why: error.message, remedy: error.remedy }
+        this.#bytes.failures++
+        return isExact(reference) ? this.#local() : null
+      })
+      if (found === null) await sleep(URGENT_COMMIT_MS)
+    }
+    return found ?? ''
+  }
+
+  async watch(): Promise<string> {
+    for (; !this.#isClosed; await sleep(URGENT_COMMIT_MS, true)) this.#patience.check()
+    return ''
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#answers?.close()
+  }
+
+  /** A number or digest never changes its meaning, so this machine can serve it during an outage. */
+  #local(): string | null {
+    const [{ parent }, { reference, project, holder }] = [this.#store, this.#wanted]
+    const version = withRegistry(parent, (registry) => registry.find(reference, project))
+    if (version === null) return null
+    pin(parent, holder, version.digest)
+    return hasFiles(parent, version.digest) ? digestReference(version.name, version.digest) : null
+  }
+
+  /** Null if it has to wait. */
+  async #attempt(): Promise<string | null> {
+    const [store, wanted] = [this.#store, this.#wanted]
+    await store.checkServer()
+    let index = await indexOf(store)
+    this.#target ??= isExact(wanted.reference) ? resolve(index, wanted) : null
+    if (this.#target === null) {
+      if (await this.#askAggregator(index)) index = await indexOf(store)
+      this.#target = resolve(index, wanted, this.#job?.owner)
+    }
+    if (this.#target === null) return ''
+    const [target, digest] = [this.#target, hexOf(this.#target.manifest)]
+    const pending = index.pending?.find(({ manifest }) => hexOf(manifest) === digest)
+    if (pending?.lost && !isExact(wanted.reference)) return (this.#target = null)
+    pin(store.parent, wanted.holder, digest)
+    if (!(await fetchManifests(store, digest, target.config)) || !(await this.#download(digest)))
+      return this.#awaitUpload(idOf(target), pending)
+    await mirrorVersions(store, index, [target])
+    await trimCache(store).catch(() => {})
+    return digestReference(target.name, digest)
+  }
+
+  /** It answers once the index has all versions of the job. False if there is no aggregator to ask. */
+  async #askAggregator({ pending = [] }: RemoteIndex): Promise<boolean> {
+    const { use, reference } = this.#wanted
+    if (!use?.journal) return false
+    const mayBeOwn = pending.some(({ name, lost }) => !lost && reference.includes(name))
+    for (this.#patience.state = NO_AGGREGATOR; !this.#hear(); await sleep(ANSWER_POLL_MS)) {
+      if (this.#isClosed || this.#answers?.isOver !== false) break
+      // A job without an aggregator has no versions.
+      if (!mayBeOwn && this.#answers.silentMs >= AGGREGATOR_ABSENT_MS) break
+    }
+    return true
+  }
+
+  /** Whether a new answer has come. */
+  #hear(): boolean {
+    const { use, reference, project } = this.#wanted
+    try {
+      if (use?.journal) this.#answers ??= new AnswerFile(use.journal)
+      this.#question ??= this.#answers?.ask(reference, project)
+    } catch {
+      // The run has ended, or shared memory is full.
+    }
+    const answer = this.#question?.()
+    if (answer === undefined) return false
+    if (answer.progress !== this.#job?.progress) this.#patience.moved()
+    ;[this.#job, this.#question] = [answer, undefined]
+    return true
+  }
+
+  #awaitUpload(id: string, pending: Reservation | undefined): null {
+    const { url } = this.#store
+    if (pending === undefined)
+      throw new RankzeroError(
+        'DAMAGED',
+        `files of ${id} are missing or damaged in ${url}`,
+        'log the files again',
+      )
+    const why = `${id} is not completely uploaded to ${url}`
+    if (pending.lost || (!this.#wanted.use && this.#store.now() - pending.at > ASSET_SEND_MS))
+      throw new RankzeroError('DAMAGED', why, SYNC)
+    this.#patience.state = { why, remedy: SYNC }
+    if (this.#job === undefined || this.#job.owner === pending.owner) this.#hear()
+    return null
+  }
+
+  /** Whether all files are here now. One process of the machine downloads, and the others wait for it. */
+  async #download(digest: string): Promise<boolean> {
+    const [{ parent }, patience, bytes] = [this.#store, this.#patience, this.#bytes]
+    if (hasFiles(parent, digest)) return true
+    const [path, files] = [join(parent, '.downloads', digest), filesIn(parent, digest)]
+    const release = await this.#lock(path)
+    let touchedAt = monotonicMs()
+    const count = (length: number): void => {
+      if ((bytes.now += length) > bytes.most) [bytes.most, bytes.failures] = [bytes.now, 0]
+      // A download that keeps breaking off at the same place makes no progress.
+      if (bytes.failures >= DOWNLOAD_TRIES) return
+      patience.state = { why: `${Math.round(bytes.now / 1e6)} MB downloaded`, remedy: 'check the network' }
+      patience.moved()
+      if (release === null || monotonicMs() - touchedAt < KEY_POLL_MS) return
+      touchedAt = monotonicMs()
+      utimesSync(path, new Date(), new Date(wallMs() + TOUCHED_MS))
+    }
+    bytes.now = files.reduce((sum, file) => sum + (isLocal(parent, file) ? (file.size ?? 0) : 0), 0)
+    try {
+      const lacking = this.#isClosed || (await fetchBlobs(this.#store, digestsOf(files), { onBytes: count }))
+      return lacking !== true && lacking.length === 0
+    } finally {
+      release?.()
+    }
+  }
+
+  /** Null if the disk has no locks. The holder shows its progress in the time of the file. */
+  async #lock(path: string): Promise<(() => void) | null> {
+    for (let seen = 0; !this.#isClosed; await sleep(ANSWER_POLL_MS)) {
+      try {
+        mkdirSync(join(path, '..'), { recursive: true })
+        const lock = tryLock(path)
+        if (lock !== null) return () => lock.release({ unlink: true })
+      } catch {
+        break
+      }
+      const { mtimeMs = 0, ctimeMs = 0 } = statSync(path, { throwIfNoEntry: false }) ?? {}
+      if (mtimeMs !== seen && mtimeMs > ctimeMs) this.#patience.moved()
+      seen = mtimeMs
+      this.#patience.state = { why: 'another process is downloading it', remedy: 'check the network' }
+    }
+    return null
+  }
+}
+
+/** Progress sets a time in the future, unlike the creation of the file by a holder that gets nothing. */
+const TOUCHED_MS = 60_000
+
+const isLocal = (parent: string, { uri, sha256, size }: ReturnType<typeof filesIn>[number]): boolean =>
+  uri !== undefined || isThere(parent, { sha256: sha256 ?? '', size: size ?? 0 })
+
+const hasFiles = (parent: string, digest: string): boolean =>
+  filesIn(parent, digest).every((file) => isLocal(parent, file))
