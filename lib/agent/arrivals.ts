@@ -1,7 +1,7 @@
 /**
  * Agent, the journals of its job on this node: found once, and handed to who delivers their run.
  *
- * In: the directories of journals. Out: readers of those of one run, in order of discovery.
+ * In: the directories of journals. Out: readers of those of one run, oldest first.
  * Invariants: journals of other jobs, and of other nodes that share a directory, are not touched; a damaged
  * one is told once and left where it is.
  */
@@ -9,7 +9,7 @@ import { hostname } from 'node:os'
 import { wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import {
-  listJournals, listStandbys, openReader, procStart, type JournalReader, type Standby,
+  isStandby, listJournals, listStandbys, openReader, procStart, type JournalReader, type Standby,
 } from '../journal/index.ts'
 import { SCAN_INTERVAL_MS } from './limits.ts'
 import type { Origin } from '../record/index.ts'
@@ -53,7 +53,10 @@ export class Arrivals {
     }
     const found = this.#waiting.get(meeting) ?? []
     this.#waiting.delete(meeting)
-    return found
+    // A connected agent announces each at once, and the run takes that for the order of the launches.
+    // Standby journals stay behind their parents.
+    return found.sort((a, b) =>
+      Number(isStandby(a.path)) - Number(isStandby(b.path)) || a.origin.startedAt - b.origin.startedAt)
   }
 
   /** Whether journals wait that were not there at the last look. */
