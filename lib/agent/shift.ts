@@ -267,6 +267,7 @@ export class Shift {
     if (this.#termAt !== null) return
     this.#notes.say('received SIGTERM; draining')
     this.#termAt = this.#now()
+    this.#courier.isStopping = true
     this.#look(this.#termAt)
     for (const feed of this.#feeds.values()) feed.stopHere()
     this.#drain.saveAll(this.#termAt)
@@ -414,6 +415,7 @@ export class Shift {
       if (apart === true && feed?.reader) markApart(feed.reader.path)
       feed?.joined(run)
     }
+    this.#artifacts.welcomed(welcome, this.#feeds)
   }
 
   #verdict(now: number): 'stay' | 'done' | 'left' {

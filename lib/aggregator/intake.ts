@@ -120,7 +120,7 @@ export class Intake {
     else if (frame.type === 'END') this.end(frame.body, now, reply)
     else if (frame.type === 'BEAT' && 'instances' in frame.body) {
       const { instances, agent, offset, denied, sentAt, time, endAfter, probes, versions } = frame.body
-      if (agent !== undefined) this.served.files?.heard(agent, frame.body.uploading)
+      const files = agent === undefined ? {} : this.served.files?.heard(agent, frame.body)
       const news = versions === undefined ? undefined : this.served.files?.newsSince(versions)
       if (time !== undefined) this.served.tell?.(time)
       // A relay speaks for whom it has seen until it sees his end.
@@ -141,7 +141,7 @@ export class Intake {
       const beat = { sentAt, now, state: this.served.state() }
       const answers = questions
         && this.served.answers?.ask(questions, isStoring, (late) => reply('BEAT', { ...beat, answers: late }))
-      reply('BEAT', { ...beat, ...open, ...rejected, ...probed, ...answers && { answers } })
+      reply('BEAT', { ...beat, ...open, ...rejected, ...probed, ...files, ...answers && { answers } })
     }
   }
 
@@ -227,7 +227,7 @@ export class Intake {
       now,
       startedAt: served.startedAt,
       ...served.apart === true ? { apart: true as const } : {},
-      credit: CREDIT_BYTES, ...served.files && { takesFiles: true },
+      credit: CREDIT_BYTES, ...served.files?.welcome(hello),
       instances: hello.instances.map(({ origin: { instance } }) =>
         this.state.roster.get(instance) !== undefined && !refused.has(instance)
           ? { instance, acked: this.state.acked(instance), accepted: true }

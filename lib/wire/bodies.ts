@@ -144,6 +144,10 @@ const welcome = z.object({
   apart: z.optional(z.literal(true)),
   /** It takes FILE frames, which earlier releases refuse. */
   takesFiles: z.optional(z.literal(true)),
+  /** The run has files, so a new agent should ask for the missing ones with `missingFrom`. */
+  hasFiles: z.optional(z.literal(true)),
+  /** Acknowledged artifact calls (JSON) of these instances whose files are not stored. */
+  unstored: z.optional(z.array(z.object({ instance: id, seq, time: ms, call: text }))),
   /** Bytes that may be in flight unacknowledged. */
   credit: whole,
   instances: z.array(welcomeInstance),
@@ -243,6 +247,13 @@ const answer = z.object({
   progress: z.optional(z.number()),
 })
 
+const digest = text.check(z.regex(/^[0-9a-f]{64}$/, 'is not a digest'))
+
+/** An asset, or the file list of an artifact part with the `versionKeyOf` and time of its call. */
+const parcel = z.object({
+  name: text, sha256: digest, size: whole, isList: z.boolean(), call: z.optional(text), at: z.optional(ms),
+})
+
 /** Agent to aggregator. */
 const beatUp = z.object({
   sentAt: ms,
@@ -256,6 +267,10 @@ const beatUp = z.object({
   denied: z.optional(whole),
   /** A trainer waits at its exit: the run is to end as soon as these ranks have ended. */
   endAfter: z.optional(endRequest),
+  /** Changes whenever its files make progress. */
+  moved: z.optional(whole),
+  /** Asks for the files that earlier agents of its node left unsent, from this index on. */
+  missingFrom: z.optional(whole),
   /** Its ranks have ended, and it is still sending their files. The number grows with its progress. */
   uploading: z.optional(whole),
   /** Asks for the run's versions, unless they still have this stamp. */
@@ -275,6 +290,8 @@ const beatDown = z.object({
   state: text,
   /** The answer to `endAfter`: what keeps the run open; null: it is about to end. */
   openRanks: z.optional(z.nullable(z.enum(['running', 'missing', 'other-jobs']))),
+  /** The answer to `missingFrom`, once it is known. An empty page is the last. */
+  missing: z.optional(z.object({ from: whole, files: z.array(parcel) })),
   /** Instances of the heartbeat whose rank another process holds. */
   conflicts: z.optional(z.array(id)),
   versions: z.optional(z.object({ run: text, stamp: text, text })),
@@ -318,7 +335,7 @@ const redirect = z.object({
 
 /** From an agent: a piece of a file, or none, to ask. From the aggregator: `offset` is how much it has. */
 const file = z.object({
-  sha256: text.check(z.regex(/^[0-9a-f]{64}$/, 'is not a digest')),
+  sha256: digest,
   size: whole,
   offset: whole,
   data: z.optional(z.custom<Uint8Array>((value) => value instanceof Uint8Array)),
@@ -343,6 +360,8 @@ export type Layout = z.infer<typeof layoutsSchema>[number]
 export type Decision = z.infer<typeof decisionSchema>
 export type Hello = z.infer<typeof hello>
 export type Welcome = z.infer<typeof welcome>
+export type Parcel = z.infer<typeof parcel>
+export type MissingFiles = NonNullable<z.infer<typeof beatDown>['missing']>
 export type Skip = z.infer<typeof skip>
 export type Ack = z.infer<typeof ack>
 export type End = z.infer<typeof end>

@@ -40,7 +40,7 @@ export interface UplinkOptions {
   probes: Probes
   questions: Questions
   isStoring: (now: number) => boolean
-  courier: Pick<Courier, 'beat' | 'answered' | 'heard'>
+  courier: Pick<Courier, 'beat' | 'answered' | 'heard' | 'requested'>
   welcomed(body: Welcome): void
   /** The END is durable at the head. */
   done(feed: Feed): void
@@ -248,6 +248,7 @@ export class Uplink {
         const trip = this.#beats.answer(body.sentAt, monotonicMs())
         if ('now' in body && trip !== null) this.#clock.sample(body.sentAt, body.now, trip)
         if ('now' in body && body.openRanks !== undefined) this.openRanks = body.openRanks
+        if ('now' in body && body.missing !== undefined) this.#options.courier.requested(body.missing)
         if ('now' in body) this.#markConflicts(body.conflicts)
         if ('now' in body && body.probes !== undefined) this.#options.probes.replied(body.probes)
         if ('now' in body && body.answers !== undefined) this.#options.questions.heard(body.answers)
