@@ -12,8 +12,9 @@ import type { Storer } from '../artifact/storer.ts'
 import { ARTIFACT_SILENCE_MS } from '../artifact/limits.ts'
 import type { Courier } from './files/courier.ts'
 import { ARTIFACT_LATER_MS } from './limits.ts'
-import { isContent, type ArtifactPart, type ArtifactSaid } from '../record/artifact.ts'
+import { isContent, saidOf, versionKeyOf, type ArtifactPart, type ArtifactSaid } from '../record/artifact.ts'
 import { contentOfAsset, type InstanceId } from '../record/index.ts'
+import type { Welcome } from '../wire/index.ts'
 import type { Feed } from './feed.ts'
 import type { Notes } from './notes.ts'
 
@@ -49,6 +50,15 @@ export class Artifacts {
       const content = contentOfAsset(asset)
       if (isContent(content)) this.#options.courier.add(feed, { ...content, name: asset.name, isList: false })
     }
+  }
+
+  /** Continues the work of a killed agent, whose acknowledged records are no longer in the journals. */
+  welcomed(welcome: Welcome, feeds: ReadonlyMap<InstanceId, Feed>): void {
+    for (const { instance, seq, time, call } of welcome.unstored ?? []) {
+      const said = saidOf(JSON.parse(call) as Record<string, unknown>)
+      if (said !== null) feeds.get(instance)?.onArtifact?.(seq, time, said)
+    }
+    this.#options.courier.welcomed(welcome)
   }
 
   get isStoring(): boolean {
@@ -91,7 +101,8 @@ export class Artifacts {
     const { dir, storer } = this.#options
     void storer!.store({ parent: dir, said, rank: origin.rank, at }).then((stored) => {
       const { node: host, notes, courier } = this.#options
-      if ('list' in stored && !read) courier.add(feed, { ...stored.list, name: said.name, isList: true })
+      const version = { name: said.name, call: versionKeyOf(said), at }
+      if ('list' in stored && !read) courier.add(feed, { ...stored.list, ...version, isList: true })
       const why = 'error' in stored ? stored.error : stored.unlisted
       if (why) notes.once(`artifact ${said.name} was not ${said.uri ? 'listed' : 'stored'}: ${why}`)
       const part = { of: instance, seq, host, read, snapshot: said.snapshot }

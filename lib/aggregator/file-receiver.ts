@@ -1,11 +1,12 @@
 /** Stores the files that other nodes send in FILE frames. */
 import { createHash, type Hash } from 'node:crypto'
-import { appendFile, chmod, rename, rm } from 'node:fs/promises'
-import { contentPath, isThere, makeStore } from '../artifact/index.ts'
+import { constants, rmSync, writeFileSync } from 'node:fs'
+import { appendFile, chmod, rename } from 'node:fs/promises'
+import { contentPath, isThere, makeStore, storeOf } from '../artifact/index.ts'
 import { ASSET_BYTES_MAX } from '../artifact/limits.ts'
 import { modesOf } from '../artifact/sharing.ts'
 import { messageOf } from '../base/errors.ts'
-import { temporaryPath } from '../base/temporary.ts'
+import { removeAbandoned, temporaryPath } from '../base/temporary.ts'
 import type { Bodies } from '../wire/index.ts'
 
 type Piece = Bodies['FILE']
@@ -15,6 +16,7 @@ export class FileReceiver {
   readonly #drafts = new Map<string, { path: string; hash: Hash; offset: number }>()
   /** Several nodes may send the same file. */
   #turn: Promise<unknown> = Promise.resolve()
+  #isClosed = false
 
   constructor(parent: string) {
     this.#parent = parent
@@ -28,7 +30,7 @@ export class FileReceiver {
         const isStored = isThere(this.#parent, piece) || (await this.#append(piece))
         return { sha256, size, offset: this.#drafts.get(sha256)?.offset ?? 0, isStored }
       } catch (error) {
-        await this.#discard(sha256)
+        this.#discard(sha256)
         return { sha256, size, offset: 0, error: `the head node cannot store it: ${messageOf(error)}` }
       }
     }
@@ -37,24 +39,39 @@ export class FileReceiver {
     return answered
   }
 
+  /** Removes the partial copies of killed aggregators. */
+  sweep(): void {
+    try {
+      removeAbandoned(`${storeOf(this.#parent)}/`)
+    } catch {
+      // Nothing has been stored yet.
+    }
+  }
+
+  /** Synchronous, because the process exits next. */
   close(): void {
-    for (const digest of this.#drafts.keys()) void this.#discard(digest)
+    this.#isClosed = true
+    for (const digest of this.#drafts.keys()) this.#discard(digest)
   }
 
   /** Whether the file is complete. */
   async #append({ sha256, size, offset, data }: Piece): Promise<boolean> {
     if (size > ASSET_BYTES_MAX) throw new Error(`it exceeds ${ASSET_BYTES_MAX} bytes`)
     if (data === undefined || offset !== (this.#drafts.get(sha256)?.offset ?? 0)) return false
+    if (this.#isClosed) return false
     const store = makeStore(this.#parent)
     const draft = this.#drafts.get(sha256) ?? {
       path: temporaryPath(`${store}/`),
       hash: createHash('sha256'),
       offset,
     }
+    if (offset === 0) writeFileSync(draft.path, '', { mode: 0o600 })
     this.#drafts.set(sha256, draft)
     draft.hash.update(data)
     draft.offset += data.length
-    await appendFile(draft.path, data, { mode: 0o600, flush: draft.offset >= size })
+    // Without O_CREAT, a write in flight cannot bring back a discarded copy.
+    const flag = constants.O_WRONLY | constants.O_APPEND
+    await appendFile(draft.path, data, { flag, flush: draft.offset >= size })
     if (draft.offset < size) return false
     if (draft.hash.digest('hex') !== sha256) throw new Error('its content does not match its digest')
     await chmod(draft.path, modesOf(store).content)
@@ -62,9 +79,13 @@ export class FileReceiver {
     return this.#drafts.delete(sha256)
   }
 
-  async #discard(digest: string): Promise<void> {
+  #discard(digest: string): void {
     const path = this.#drafts.get(digest)?.path
     this.#drafts.delete(digest)
-    if (path !== undefined) await rm(path, { force: true }).catch(() => {})
+    try {
+      if (path !== undefined) rmSync(path, { force: true })
+    } catch {
+      // A later sweep removes it.
+    }
   }
 }

@@ -96,3 +96,7 @@ export const LONE_SHARD_MS = 10_000
 export const UPLOAD_ABANDONED_MS = 30_000
 /** A job is warned if so many versions of one name have waited for their upload for this time (ms). */
 export const [BACKLOG_VERSIONS, BACKLOG_MS] = [3, 10_000]
+/** Missing files in one heartbeat or status, and ledger entries that a search for them reads in one turn. */
+export const [MISSING_FILES_AT_ONCE, SCAN_ENTRIES_AT_ONCE] = [256, 64]
+/** Characters of artifact calls in a WELCOME, which must cross a slow link before the agent's timeout. */
+export const UNSTORED_CHARS_MAX = 512 * 1024

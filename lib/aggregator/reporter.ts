@@ -5,6 +5,7 @@ import type { StatusContext } from '../query/status/status.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import type { Intake } from './intake.ts'
 import type { Naming } from './naming.ts'
+import type { NodeFiles } from './node-files.ts'
 import { isFenced } from './open.ts'
 import type { Parts } from './parts.ts'
 import type { OpenRun } from './start.ts'
@@ -15,6 +16,7 @@ interface Sources {
   outboxes: Outboxes
   parts: Parts
   naming: Naming
+  files: NodeFiles
 }
 
 export class Reporter {
@@ -40,7 +42,7 @@ export class Reporter {
       openedAt,
       context: () => this.#context(),
       shown: (status) => won.uploader?.withBacklog(status) ?? status,
-      describe: (status) => parts.versions.describe(status),
+      describe: (status) => sources.files.describe(parts.versions.describe(status)),
       health: (now) => parts.diagnosis?.health(now) ?? state.health(now),
     })
     this.events = new RunEvents({

@@ -27,7 +27,11 @@ export interface ServedRun extends OpenRun {
 export function withServices(open: OpenRun): ServedRun {
   const { options, won, life, state, session, clock, ledger, committer, startedAt } = open
   const [{ run, dir, meeting, apart, uploader }, { term }] = [won, open.fence]
-  const files = new NodeFiles(dir, reportOf(options, meeting, 'nodes'))
+  const uploaded = (): number => outboxes.uploaded
+  const files = new NodeFiles(
+    { dir, state, ledger, uploaded, log: life.log },
+    reportOf(options, meeting, 'nodes'),
+  )
   prepareUploads(open)
   const outboxes = new Outboxes(open.backends, {
     ledger,
@@ -66,7 +70,7 @@ export function withServices(open: OpenRun): ServedRun {
     committer,
     life.log,
   )
-  const status: Reporter = new Reporter(open, { intake, outboxes, parts, naming })
+  const status: Reporter = new Reporter(open, { intake, outboxes, parts, naming, files })
   const progress = new ReplayReporter(options, won)
   return subscribed({ ...open, intake, outboxes, parts, naming, status, end, progress })
 }

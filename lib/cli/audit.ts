@@ -51,6 +51,8 @@ Example:
     const blocked = blockedByDisk(found)
     const { openToRead } = await import('../query/index.ts')
     const { audit, lessThanShown } = await import('../query/status/audit.ts')
+    const { assetsIn } = await import('../query/streams/asset-reader.ts')
+    const { withoutFiles } = await import('../reader/missing-assets.ts')
     const line = progress()
     const ledger = openOrFault(() => openToRead(found.dir), blocked)
     try {
@@ -59,6 +61,10 @@ Example:
       const books = audit(ledger, (entries) => line.show(`rankzero: ${count(entries)} batches counted`))
       books.problems = books.problems.concat(lessThanShown(books, picture))
       books.balanced = books.problems.length === 0
+      const hasNoAssets = picture?.state === 'ended' && picture.assets === undefined
+      const missing = withoutFiles(found.dir, () => hasNoAssets ? [] : assetsIn(ledger))
+        .map(({ name, step, rank, host, sha256 }) => ({ name, step, rank, host, sha256 }))
+      if (missing.length > 0) [books.missingFiles, books.complete] = [missing, false]
       line.clear()
       const asJson = flags.json === true
       const shown = blocked === null ? books : blockedAudit(books, blocked)
@@ -88,6 +94,8 @@ function auditText(books: Audit & { fault?: string; remedy?: string }): string {
     ...books.fault === undefined ? [] : [`${style('red', 'fault')}  ${books.fault}; ${books.remedy}\n`],
     ...books.problems.map((problem) => `${style('red', 'problem')}  ${problem}\n`),
     ...(books.artifactProblems ?? []).map(({ message }) => `${style('red', message)}\n`),
+    ...(books.missingFiles ?? []).map(({ name, step, rank, host }) => `${style('red', 'missing')}  ${name}`
+      + `${step === null ? '' : ` at step ${step}`}, logged by rank ${rank} on ${host}\n`),
     ...books.ranks.flatMap(({ role: name, rank, attempt, underway }) => underway === undefined ? []
       : [`${rankLabel(name, rank)}, attempt ${attempt}: ${plural(underway, 'lost point')} `
         + `${underway === 1 ? 'was' : 'were'} still being copied from a device `

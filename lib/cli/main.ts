@@ -16,8 +16,11 @@ await runToExit(async () => {
   const argv = process.argv.slice(2)
   // Hidden: it reads files for an agent, which tells it which.
   if (argv[0] === 'storer') {
+    const { finished } = await import('node:stream')
     let uploads: NodeUploads | undefined
     return (await import('../artifact/storer.ts')).serveStorer(async (order, onAdvance) => {
+      // The agent closes the pipe to interrupt an upload.
+      if (uploads === undefined) finished(process.stdin, { writable: false }, () => process.exit(0))
       uploads ??= new (await import('../bucket/node-uploads.ts')).NodeUploads(order.parent, onAdvance)
       await uploads.send(order)
     })

@@ -50,3 +50,5 @@ export const FOLLOW_POLL_MS = 200
 export const FOLLOW_STATUS_MS = 2000
 /** After so many events, its caller's timers and abort signal get a turn. */
 export const FOLLOW_TURN_EVENTS = 4096
+/** Missing files that a status names; `audit` lists all. */
+export const MISSING_NAMED_MAX = 5

@@ -29,7 +29,7 @@ export interface ShownStatus extends RunStatus {
   unindexed?: true
   /** What is missing, if the directory is an incomplete copy of the run. */
   incomplete?: string
-  /** Set by `rankzero status`: how to get the files that a copy of the run lacks. */
+  /** Set by `rankzero status`: how to get the files that the run or its copy lacks. */
   missingAssets?: string
   /** Set by `rankzero archive`. */
   archived?: true

@@ -223,6 +223,10 @@ export function orderOf(body: Record<string, unknown>): ArtifactSaid | null {
   return isUri(uri) ? { name: uri, type: 'dataset', step: null, call: 0, uri, isRead: true } : saidOf(body)
 }
 
+/** Equal for the calls of all ranks that save one version of an artifact. */
+export const versionKeyOf = ({ step, call, repeat = 0 }: ArtifactSaid): string =>
+  `${step ?? `call ${call}`} ${repeat}`
+
 /** It has a scheme, which no name of a version has before a slash. */
 export const isUri = (reference: string): boolean => /^[a-z][a-z0-9+.-]*:\//i.test(reference)
 

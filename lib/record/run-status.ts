@@ -93,6 +93,8 @@ export interface RunStatus {
   summary?: ParamStatus[]
   /** All are counted, the newest are listed. */
   assets?: { count: number; newest: AssetStatus[] }
+  /** Assets whose files had not reached the head node when the run ended. */
+  unreceived?: { count: number; newest: Pick<AssetStatus, 'name' | 'host' | 'sha256'>[] }
   /** Versions that were made of `run.artifact`, and what is still to come; absent when there are none. */
   artifacts?: ArtifactsStatus
   /** Versions and aliases that are not stored, or not yet; absent when there are none. */

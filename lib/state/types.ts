@@ -276,6 +276,8 @@ export interface Point {
 }
 
 export interface Audit {
+  /** Added by `rankzero audit`: assets whose files are not in the store. */
+  missingFiles?: { name: string; step: number | null; rank: number; host: string; sha256: string | null }[]
   run: string
   status: string | null
   ranks: (Omit<InstanceBooks, 'missing' | 'holes' | 'estimated' | 'local' | 'underway'> & {

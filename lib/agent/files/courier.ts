@@ -4,19 +4,22 @@
  * With a bucket, a subprocess uploads them, and only the file lists of versions go to the aggregator. Without
  * one, media and assets go to the aggregator, unless it sees the same disk.
  */
-import type { Storer, UploadOrder } from '../../artifact/storer.ts'
+import { readFileSync } from 'node:fs'
+import { contentPath, isThere } from '../../artifact/index.ts'
+import type { Storer } from '../../artifact/storer.ts'
 import { writeVersionNews } from '../../artifact/version-news.ts'
 import { isBucketDir } from '../../base/bucket-dir.ts'
 import { monotonicMs } from '../../base/clock.ts'
 import { UPLOAD_STALL_MS } from '../../base/limits.ts'
 import { printable } from '../../base/printable.ts'
 import type { UploadReport } from '../../journal/uploads.ts'
-import type { Bodies } from '../../wire/index.ts'
+import { isContent, type PartFile } from '../../record/artifact.ts'
+import type { MissingFiles, Parcel } from '../../wire/bodies.ts'
+import type { Bodies, Welcome } from '../../wire/index.ts'
 import type { Feed } from '../feed.ts'
-import { FILE_NAMES_SHOWN, FILE_RESEND_MS, UPLOADS_AT_ONCE } from '../limits.ts'
+import { FILE_NAMES_SHOWN, FILE_RESEND_MS } from '../limits.ts'
 import { Transfers } from './transfers.ts'
-
-type Parcel = UploadOrder['files'][number]
+import { UploadQueue } from './upload-queue.ts'
 
 interface Uplink {
   readonly core: { readonly live: boolean }
@@ -40,11 +43,14 @@ export class Courier {
   readonly #hasBucket: boolean
   readonly #transfers: Transfers
   #uploader: Storer | undefined
-  /** Until it is known where the aggregator is. */
-  #arrived: [Feed, Parcel][] = []
-  readonly #sending = new Map<Parcel, Feed>()
-  readonly #uploads: Parcel[] = []
-  /** Infinity during an upload. */
+  /** Until it is known where the aggregator is. The files that an earlier agent left have no feed. */
+  #arrived: [Feed | null, Parcel][] = []
+  readonly #sending = new Map<Parcel, Feed | null>()
+  readonly #uploads = new UploadQueue()
+  /** The upload in flight, and the uploader's `signs` at its start. */
+  #flight: { files: Parcel[]; signs: number } | null = null
+  /** How far this agent has read the aggregator's list of missing files. */
+  #recovery: { term: number; from: number } | 'unasked' | 'done' = 'unasked'
   #uploadAt = 0
   #fault = ''
   #signs = 0
@@ -54,6 +60,8 @@ export class Courier {
   /** The digest of the last news of versions; undefined until a rank here logs one. */
   #news: string | undefined
   progressAt = -Infinity
+  /** The job is being stopped, although its ranks may still log. */
+  isStopping = false
 
   constructor(options: CourierOptions) {
     this.#options = options
@@ -67,8 +75,10 @@ export class Courier {
   }
 
   /** For each heartbeat. */
-  get beat(): { uploading?: number; versions?: string } {
+  get beat(): { uploading?: number; versions?: string; moved?: number; missingFrom?: number } {
     return {
+      ...(this.#signs > 0 && { moved: this.#signs }),
+      ...(typeof this.#recovery === 'object' && { missingFrom: this.#recovery.from }),
       ...(this.#isBusy && { uploading: this.#signs }),
       ...(this.#news !== undefined && { versions: this.#news }),
     }
@@ -76,6 +86,25 @@ export class Courier {
 
   add(feed: Feed, parcel: Parcel): void {
     this.#arrived.push([feed, parcel])
+  }
+
+  /** Asks once for the files that an earlier agent left unsent. Each aggregator has its own list. */
+  welcomed({ term, hasFiles, instances }: Welcome): void {
+    const [uplink, recovery] = [this.#options.uplink(), this.#recovery]
+    if (recovery === 'done' || !instances.some(({ accepted }) => accepted)) return
+    if (recovery !== 'unasked' && recovery.term === term) return
+    this.#recovery = uplink.takesFiles && hasFiles === true ? { term, from: 0 } : 'done'
+    if (this.#recovery === 'done') return
+    this.progressAt = monotonicMs()
+    uplink.beatNow(this.progressAt)
+  }
+
+  requested({ from, files }: MissingFiles): void {
+    if (typeof this.#recovery !== 'object' || from !== this.#recovery.from) return
+    this.#recovery = files.length === 0 ? 'done' : { ...this.#recovery, from: from + files.length }
+    for (const parcel of files) if (this.#has(parcel)) this.#arrived.push([null, parcel])
+    this.progressAt = monotonicMs()
+    if (files.length > 0) this.#options.uplink().beatNow(this.progressAt)
   }
 
   answered(body: Bodies['FILE']): void {
@@ -89,11 +118,13 @@ export class Courier {
 
   /** Whether the end of this worker is to wait, because the run might end without its files. */
   isAwaited(feed: Feed, now: number): boolean {
-    if (this.#options.uplink().takesFiles && this.#arrived.some(([one]) => one === feed)) return true
+    const isOwn = (one: Feed | null): boolean => one === feed || one === null
+    if (this.#options.uplink().takesFiles && this.#arrived.some(([one]) => isOwn(one))) return true
     // The next attempt of a failed rank waits for this end.
     const since =
       feed.departure?.exit === 0 ? this.progressAt : feed.progressAt + FILE_RESEND_MS - UPLOAD_STALL_MS
-    return now - since < UPLOAD_STALL_MS && [...this.#sending.values()].includes(feed)
+    if (now - since >= UPLOAD_STALL_MS) return false
+    return typeof this.#recovery === 'object' || [...this.#sending.values()].some(isOwn)
   }
 
   /** @param isStoring Files of versions are being read, which precedes their upload. */
@@ -104,10 +135,13 @@ export class Courier {
         if (uplink().takesFiles) this.#route(feed, parcel, now)
       this.#transfers.tick(now)
     }
-    if (now >= this.#uploadAt && this.#uploads.length > 0) void this.#upload()
+    const isUrgent = this.isStopping || !isLogging
+    if (isUrgent) this.#overtake()
+    if (this.#flight === null && now >= this.#uploadAt && this.#uploads.parcels.size > 0)
+      void this.#upload(this.#uploads.next(isUrgent))
     const signs =
       this.#transfers.signs + (this.#uploader?.signs ?? 0) + (this.#hasBucket ? (storer?.signs ?? 0) : 0)
-    const count = this.#sending.size + this.#uploads.length
+    const count = this.#sending.size + this.#uploads.parcels.size
     const hasWork = count > 0 || (isStoring && this.#hasBucket)
     if (hasWork && (signs !== this.#signs || isLogging || !this.#hadWork))
       [this.progressAt, this.#hasGivenUp] = [now, false]
@@ -126,10 +160,23 @@ export class Courier {
     this.#options.report.clear()
   }
 
-  #route(feed: Feed, parcel: Parcel, now: number): void {
+  /** The aggregator may also request files that were uploaded, and have left the cache since. */
+  #has(parcel: Parcel): boolean {
+    const { dir } = this.#options
+    if (!parcel.isList) return isThere(dir, parcel)
+    try {
+      const files = JSON.parse(readFileSync(contentPath(dir, parcel), 'utf8')) as PartFile[]
+      return files.every((file) => file.uri !== undefined || (isContent(file) && isThere(dir, file)))
+    } catch {
+      // If the version lacks this part, the aggregator reports it.
+      return false
+    }
+  }
+
+  #route(feed: Feed | null, parcel: Parcel, now: number): void {
     const { name, isList } = parcel
     this.progressAt = now
-    if (this.#hasBucket) this.#uploads.push(parcel)
+    if (this.#hasBucket) this.#uploads.parcels.add(parcel)
     if (this.#hasBucket && !isList) return
     if (this.#hasBucket) this.#news ??= ''
     this.#sending.set(parcel, feed)
@@ -144,19 +191,28 @@ export class Courier {
     this.#transfers.add({ ...parcel, isQuestion: isList && !this.#hasBucket, done })
   }
 
-  async #upload(): Promise<void> {
-    const files = this.#uploads.slice(0, UPLOADS_AT_ONCE)
-    this.#uploadAt = Infinity
+  /** Interrupts the upload of an older version, which stays in the queue. */
+  #overtake(): void {
+    if (this.#flight === null) return
+    const isOutage = this.#fault !== '' && this.#uploader?.signs === this.#flight.signs
+    if (isOutage || !this.#uploads.overtake(this.#flight.files)) return
+    this.#uploader?.close()
+    ;[this.#uploader, this.#flight] = [undefined, null]
+  }
+
+  async #upload(files: Parcel[]): Promise<void> {
     this.#uploader ??= this.#options.storer?.another()
-    this.#fault =
+    this.#flight = { files, signs: this.#uploader?.signs ?? 0 }
+    const fault =
       (await this.#uploader?.upload({ parent: this.#options.dir, files })) ?? 'rankzero cannot be started'
-    this.#uploadAt = this.#fault === '' ? 0 : monotonicMs() + FILE_RESEND_MS
-    const sent = this.#uploads.splice(0, files.length)
-    if (this.#fault !== '') this.#uploads.push(...sent)
+    if (this.#flight?.files !== files) return
+    ;[this.#fault, this.#flight] = [fault, null]
+    this.#uploadAt = fault === '' ? 0 : monotonicMs() + FILE_RESEND_MS
+    this.#uploads.settle(files, fault === '')
   }
 
   #left(): string {
-    const names = [...new Set([...this.#sending.keys(), ...this.#uploads].map(({ name }) => name))]
+    const names = [...new Set([...this.#sending.keys(), ...this.#uploads.parcels].map(({ name }) => name))]
     const more = names.length > FILE_NAMES_SHOWN ? ` and ${names.length - FILE_NAMES_SHOWN} more` : ''
     return printable(names.slice(0, FILE_NAMES_SHOWN).join(', ') + more)
   }

@@ -6,6 +6,8 @@ import type { Bodies } from '../../wire/index.ts'
 import { FILE_PIECE_BYTES, FILE_RESEND_MS, FILES_AT_ONCE } from '../limits.ts'
 
 export interface Transfer extends Content {
+  /** A version waits for it, so it goes ahead of all that wait. */
+  isList: boolean
   /** Only finds out whether the head node has it. */
   isQuestion: boolean
   /** With '' if the head node has it. */
@@ -17,7 +19,7 @@ export class Transfers {
   signs = 0
   readonly #parent: string
   readonly #send: (body: Bodies['FILE']) => void
-  readonly #queue = new Map<string, { waiting: Transfer[]; sentAt: number; offset: number }>()
+  #queue = new Map<string, { waiting: Transfer[]; sentAt: number; offset: number }>()
 
   constructor(parent: string, send: (body: Bodies['FILE']) => void) {
     this.#parent = parent
@@ -27,7 +29,8 @@ export class Transfers {
   add(transfer: Transfer): void {
     const known = this.#queue.get(transfer.sha256) ?? { waiting: [], sentAt: -Infinity, offset: -1 }
     known.waiting.push(transfer)
-    this.#queue.set(transfer.sha256, known)
+    if (transfer.isList) this.#queue = new Map([[transfer.sha256, known], ...this.#queue])
+    else this.#queue.set(transfer.sha256, known)
   }
 
   tick(now: number): void {

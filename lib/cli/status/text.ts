@@ -120,7 +120,7 @@ function troubleFields(status: ShownStatus): Field[] {
     ...failureFields(status.failed), ...omittedFields(status),
     ...healthFields(status),
     ...status.incomplete === undefined ? [] : [['copy', style('red', status.incomplete)] satisfies Field],
-    ...status.missingAssets === undefined ? [] : [['copy', status.missingAssets] satisfies Field],
+    ...status.missingAssets === undefined ? [] : [['files', status.missingAssets] satisfies Field],
     ...(status.gaps ?? []).map((what): Field => ['gap', style('red', what)]),
     ...(status.replacements ?? []).map((one): Field =>
       ['replaced', style('yellow', replacementText(one, status.bucket ? status.run : status.dir))]),
