@@ -261,6 +261,56 @@ describe('on GPUs', () => {
     expect(job.aborted.size).toBe(0)
   })
 
+  describe('inside a save, behind an unfinished all_gather', () => {
+    type Change = (saver: Rank, peer: Rank) => unknown
+
+    function saving(change: Change): Job {
+      const job = new Job(2, [], 'abort')
+      const [saver, peer] = job.ranks as [Rank, Rank]
+      saver.wait('all_gather')
+      saver.stack.frames = [MAIN, frame('save_pretrained')]
+      onGpus(job, 'queued', 'waiting')
+      change(saver, peer)
+      return job
+    }
+
+    it.each<[string, Change]>([
+      ['has called another collective', () => {}],
+      ['is stuck', (_, { stack }) => Object.assign(stack, { pending: null, device: { state: 'idle' } })],
+    ])('a deadlock is reported in the usual time if the peer %s', (_, change) => {
+      for (const spinMs of [0, 1000]) {
+        const job = saving(change)
+        const message = expect.stringContaining('rank 0 waits in all_gather')
+        const spin = (): void => job.ranks.slice(0, 1).forEach(({ os }) => (os.mainCpuMs += spinMs))
+        expect(job.run(25, spin)).toMatchObject([{ message, aborted: true }])
+      }
+    })
+
+    it.each<[string, Change]>([
+      ['the peer has joined', (_, peer) => peer.wait('all_gather')],
+      ['the peer has finished it', (_, peer) => peer.wait('all_reduce', { number: 72 })],
+      ["the peer's recorder is off", (_, peer) => delete peer.stack.pending],
+      ['its recorder is off', (saver) => delete saver.stack.pending],
+      ['its stream does not wait for it', ({ stack }) => (stack.device = { state: 'idle' })],
+      ['it is in fsync', ({ stack }) => (stack.isInLongCall = true)],
+      ['another thread saves', ({ stack }) => (stack.longCall = stack.frames)],
+      ['it compiles', ({ counters }) => (counters['compiling'] = 1)],
+    ])('a rank is reported late, and never aborted, if %s', (_, change) => {
+      const job = saving((saver, peer) => {
+        saver.stack.device = { state: 'waiting' }
+        change(saver, peer)
+        peer.stack.device = { state: 'waiting' }
+      })
+      expect(job.run(280)).toEqual([])
+      expect([job.run(60).length, job.aborted.size]).toEqual([1, 0])
+    })
+
+    it('a rank that writes slowly makes progress', () => {
+      const job = saving(() => {})
+      expect(job.run(400, (t) => job.ranks.forEach(({ os }) => (os.ioBytes = t >> 4)))).toEqual([])
+    })
+  })
+
   it('a GPU that passes events makes progress', () => {
     const job = onGpus(new Job(2, [], 'abort'), 'waiting', 'queued')
     expect(job.run(400, () => job.ranks[1]!.stack.device!.passed!++)).toEqual([])

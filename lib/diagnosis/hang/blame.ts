@@ -1,6 +1,6 @@
 /** Decides which ranks cause a pause in which some ranks wait in a collective, and describes it. */
 import { rolePrefix } from '../../record/role-names.ts'
-import { userFrame } from '../../record/stacks.ts'
+import { type PendingCollective, userFrame } from '../../record/stacks.ts'
 import { MESSAGE_GROUPS_MAX } from './limits.ts'
 import type { RankWatch } from './rank-watch.ts'
 import { ranksText } from '../../record/rank-text.ts'
@@ -42,7 +42,28 @@ export function markRanksAhead(ranks: readonly RankWatch[]): void {
   }
 }
 
-/** Null if no rank waits or is in a long call. Call `markRanksAhead` first. */
+/**
+ * On a GPU, a collective returns at once and the host waits in a later call, such as `.cpu()`. Inside a save,
+ * only the Flight Recorders of its peers distinguish that from slow storage.
+ */
+export function markUnmatched(ranks: readonly RankWatch[]): void {
+  for (const callers of groupBy(ranks, ({ sample }) => JSON.stringify(sample?.pending ?? null))) {
+    const call = callers[0]?.sample?.pending
+    const isUnmatched = call ? ranks.some((peer) => hasNotJoined(peer, call)) : false
+    for (const rank of callers) rank.isUnmatched = isUnmatched && rank.isDeviceBusy
+  }
+}
+
+/** False if that is unknown, as for point-to-point calls, which have no common number. */
+function hasNotJoined({ pending, process }: RankWatch, call: PendingCollective): boolean {
+  if (pending === undefined || call.number === undefined) return false
+  if (call.members?.includes(process.rank) === false) return false
+  if (pending?.number === undefined || pending.group !== call.group) return true
+  if (pending.number !== call.number) return pending.number < call.number
+  return pending.name !== call.name || pending.values !== call.values
+}
+
+/** Null if no rank waits or is in a long call. Call `markRanksAhead` and `markUnmatched` first. */
 export function blame(ranks: readonly RankWatch[]): Blame | null {
   const waiting = ranks.filter(({ collective }) => collective !== undefined)
   if (waiting.length === 0) {

@@ -9,7 +9,7 @@ import { ranksText } from '../../record/rank-text.ts'
 import { groupStacks, STOPPED, type RankStack } from '../../record/stacks.ts'
 import { scriptStep } from '../steps.ts'
 import type { Detector, DetectorInput, FindingDraft, Launch, Verdict } from '../types.ts'
-import { blame, describe, describeIdle, markRanksAhead, type Blame } from './blame.ts'
+import { blame, describe, describeIdle, markRanksAhead, markUnmatched, type Blame } from './blame.ts'
 import * as limits from './limits.ts'
 import { RankWatch } from './rank-watch.ts'
 
@@ -111,6 +111,7 @@ class LaunchWatch {
     // From the first stack on: otherwise, the spinning proxy thread of such a rank would end the pause.
     markRanksAhead(ranks)
     if (pause < limits.HANG_MS || !hasStacks || hasCrashed(launch, this.#since, input)) return
+    markUnmatched(ranks)
     const found = blameOf(launch, ranks)
     if (found === null) return
     const isUnseen = (rank: RankWatch): boolean => mayWorkUnseen(found, rank)

@@ -46,6 +46,8 @@ export class RankWatch {
   device: DeviceState | undefined
   /** Its GPU is stalled behind a collective that no recorder shows. Set by `markRanksAhead`. */
   isAhead = false
+  /** Its main thread is blocked, and its GPU has a collective that a peer lacks. Set by `markUnmatched`. */
+  isUnmatched = false
   #work = 0
   #state = ''
   #start = { at: 0, cpuMs: 0, mainCpuMs: 0, ioBytes: 0 }
@@ -95,7 +97,8 @@ export class RankWatch {
   get longCall(): 'loader' | 'other' | null {
     if (this.isStopped || !this.process.alive) return null
     const { frames = [], longCall, isInLongCall: isSyncing = false } = this.sample ?? {}
-    const isMain = this.#isMainInLongCall()
+    const isWaiting = this.isUnmatched && this.process.counters['compiling'] !== 1
+    const isMain = this.#isMainInLongCall() && !isWaiting
     if (isSyncing || (longCall !== undefined && !isInLoader(longCall))) return 'other'
     if (isMain && this.process.counters['loading'] !== 1 && !isInLoader(frames)) return 'other'
     return isMain || longCall !== undefined ? 'loader' : null
@@ -136,7 +139,7 @@ export class RankWatch {
     this.sample = null
     this.samples = 0
     this.pending = this.device = this.#helpers = undefined
-    this.#hasMoved = this.isAhead = false
+    this.#hasMoved = this.isAhead = this.isUnmatched = false
   }
 
   /** Takes the newest observation. `moved`: it has entered or left a call, which an exception also does. */
