@@ -1,4 +1,5 @@
 /** Deletes media in two steps, as `gc` does in a directory. */
+import { S3_UPLOAD_KEEP_MS } from '../artifact/limits.ts'
 import { MEDIA_FOLDER } from '../base/bucket-dir.ts'
 import { parseJson } from '../base/subprocess.ts'
 import { mapParallel } from '../s3/parallel.ts'
@@ -23,6 +24,7 @@ export async function collectMedia(
   gc: MediaGc,
 ): Promise<Record<'freed' | 'waiting', number[]>> {
   const earlier = parseJson<Record<string, number>>((await store.get(NOTES))?.bytes.toString() ?? '')
+  if (!gc.isDry) await store.guard(store.below(MEDIA_FOLDER).abortUploads(store.now() - S3_UPLOAD_KEEP_MS))
   const notes = Object.entries({
     ...Object.fromEntries(gc.runs.map((run) => [run, store.now()])),
     ...earlier,

@@ -47,6 +47,8 @@ export class Connection {
   vendor: 'google' | 'minio' | null = null
   /** Ceph RGW and DigitalOcean Spaces match an ETag in If-Match only without its quotes. */
   quotesEtags = true
+  /** False once the server has answered a multipart upload with 501, as R2 is reported to do. */
+  acceptsPartChecksums = true
   readonly #bucket: string
   readonly #env: NodeJS.ProcessEnv
   readonly #connect: Connect

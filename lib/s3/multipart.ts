@@ -57,13 +57,37 @@ export async function abortUpload(bucket: Bucket, upload: Omit<OpenUpload, 'begu
 export async function putInParts(
   bucket: Bucket, key: string, parts: readonly Part[], onWait: () => void, replaces = false,
 ): Promise<void> {
+  const { connection } = bucket
+  const withChecksums = connection.acceptsPartChecksums
+  const reusable = parts.map(readOnce)
+  try {
+    await tryUpload(bucket, key, reusable, onWait, { replaces, withChecksums })
+  } catch (error) {
+    if (!withChecksums || !hasStatus(error, 501)) throw error
+    // The signature of each request still covers its bytes.
+    connection.acceptsPartChecksums = false
+    await tryUpload(bucket, key, reusable, onWait, { replaces, withChecksums: false })
+  }
+}
+
+/** Reading a part also adds it to the digest of the whole file, which must happen only once. */
+function readOnce({ length, read }: Part): Part {
+  let payload: Promise<Payload> | undefined
+  return { length, read: () => payload ??= read() }
+}
+
+async function tryUpload(
+  bucket: Bucket, key: string, parts: readonly Part[], onWait: () => void,
+  { replaces, withChecksums }: { replaces: boolean; withChecksums: boolean },
+): Promise<void> {
   const size = parts.reduce((sum, { length }) => sum + length, 0)
   const uploadsOfKey = async (): Promise<OpenUpload[]> =>
     (await openUploads(bucket, key)).filter((upload) => upload.key === key)
-  const uploadId = (await uploadsOfKey())[0]?.uploadId ?? await begin(bucket, key)
+  const [resumed] = await uploadsOfKey()
+  const uploadId = resumed?.uploadId ?? await begin(bucket, key, withChecksums)
   let timer: NodeJS.Timeout | undefined
   try {
-    const body = await sendParts(bucket, key, uploadId, parts)
+    const body = await sendParts(bucket, key, uploadId, parts, withChecksums)
     timer = setInterval(onWait, S3_JOIN_REPORT_MS)
     const patienceMs = Math.ceil(size / S3_JOIN_RATE_MIN)
     await bucket.call({ method: 'POST', key, query: { uploadId }, body, patienceMs })
@@ -71,7 +95,8 @@ export async function putInParts(
     // Another writer may have completed the object, and thereby ended this upload.
     if (replaces || (await bucket.head(key))?.size !== size) {
       // The next try must not resume an upload whose parts the server will never accept.
-      const isHopeless = hasStatus(error, 400) && ['InvalidPart', 'InvalidRequest'].includes(error.reason)
+      const isHopeless = (hasStatus(error, 400) && /^Invalid(Part|Request|Argument)$/.test(error.reason))
+        || (hasStatus(error, 501) && resumed === undefined)
       if (isHopeless) await abortUpload(bucket, { key, uploadId })
       throw error
     }
@@ -81,15 +106,15 @@ export async function putInParts(
   for (const upload of await uploadsOfKey()) await abortUpload(bucket, upload)
 }
 
-async function begin(bucket: Bucket, key: string): Promise<string> {
-  const headers = { 'x-amz-checksum-algorithm': 'SHA256' }
+async function begin(bucket: Bucket, key: string, withChecksums: boolean): Promise<string> {
+  const headers = { ...withChecksums && { 'x-amz-checksum-algorithm': 'SHA256' } }
   const { bytes } = await bucket.call({ method: 'POST', key, query: { uploads: '' }, headers })
   return textOf(bytes.toString(), 'UploadId')
 }
 
 /** Resolves to the body of CompleteMultipartUpload. */
 async function sendParts(
-  bucket: Bucket, key: string, uploadId: string, parts: readonly Part[],
+  bucket: Bucket, key: string, uploadId: string, parts: readonly Part[], withChecksums: boolean,
 ): Promise<string> {
   const pages = bucket.pages(key, { uploadId }, { 'part-number-marker': 'NextPartNumberMarker' })
   const stored = new Map((await entriesOf(pages, 'Part')).map((xml) => [textOf(xml, 'PartNumber'), xml]))
@@ -98,10 +123,10 @@ async function sendParts(
     const [partNumber, checksum] = [`${at + 1}`, checksumOf(part)]
     const etag = await etagIfSame(stored.get(partNumber), part) ?? (await bucket.call({
       method: 'PUT', key, query: { partNumber, uploadId }, upload: part, sha256: part.sha256,
-      headers: { 'x-amz-checksum-sha256': checksum },
+      headers: withChecksums ? { 'x-amz-checksum-sha256': checksum } : {},
     })).headers['etag'] ?? ''
     return `<Part>${element('PartNumber', partNumber)}${element('ETag', etag)}`
-      + `${element('ChecksumSHA256', checksum)}</Part>`
+      + `${withChecksums ? element('ChecksumSHA256', checksum) : ''}</Part>`
   })
   return '<CompleteMultipartUpload xmlns="http://s3.amazonaws.com/doc/2006-03-01/">'
     + `${listed.join('')}</CompleteMultipartUpload>`

@@ -6,6 +6,8 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { S3_PART_BYTES, S3_UPLOAD_KEEP_MS } from '../../lib/artifact/limits.ts'
 import { collectRemote } from '../../lib/artifact/remote/gc.ts'
 import { openRemote } from '../../lib/artifact/remote/store.ts'
+import { collectMedia } from '../../lib/bucket/media-gc.ts'
+import { RunStore } from '../../lib/bucket/store.ts'
 import { HttpClient } from '../../lib/http/index.ts'
 import { CredentialCache } from '../../lib/s3/credentials.ts'
 import { openUploads } from '../../lib/s3/multipart.ts'
@@ -97,6 +99,43 @@ test('gc aborts old uploads on MinIO, and only those of its prefix', async () =>
   }
   expect(await openAfterGc(0)).toEqual([1, 1])
   expect(await openAfterGc(S3_UPLOAD_KEEP_MS + 60_000)).toEqual([1, 0])
+})
+
+test('gc aborts old uploads of media, except in a dry run', async () => {
+  const lab = await new Lab('minio').start()
+  const { root, env } = lab.machine()
+  const key = `team/.media/blobs/sha256/${'0'.repeat(64)}`
+  await lab.bucket.call({ method: 'POST', key, query: { uploads: '' } })
+  const store = new RunStore(join(root, encodeURIComponent(URI)), env)
+  onTestFinished(() => store.close())
+  const openAfterGc = async (laterMs: number, isDry: boolean): Promise<number> => {
+    vi.spyOn(store, 'now').mockReturnValue(Date.now() + laterMs)
+    await collectMedia(store, { runs: [], logged: () => new Map(), graceMs: 0, isDry })
+    return (await openUploads(lab.bucket, key)).length
+  }
+  expect(await openAfterGc(0, false)).toBe(1)
+  expect(await openAfterGc(2 * S3_UPLOAD_KEEP_MS, true)).toBe(1)
+  expect(await openAfterGc(2 * S3_UPLOAD_KEEP_MS, false)).toBe(0)
+})
+
+test.each([
+  ['parts', /partNumber/],
+  ['all multipart calls', /upload/],
+])('a large file arrives, and resumes, if checksums in %s get 501', async (_, refused) => {
+  const lab = await new Lab('minio').start()
+  let isInterrupted = true
+  lab.answer = ({ line, headers, body }) => {
+    const hasChecksum = Object.keys(headers).join().includes('checksum') || body.includes('<Checksum')
+    if (refused.test(line) && hasChecksum) return 501
+    return isInterrupted && line.includes('partNumber=2') ? 403 : null
+  }
+  const machine = lab.machine()
+  const files = machine.commit(machine.folder(S3_PART_BYTES + 1))
+  await expect(machine.remote.push()).rejects.toThrow('HTTP 403')
+  isInterrupted = false
+  await machine.remote.push()
+  expect(await lab.fetched('net')).toEqual(files)
+  expect([lab.sentTwice(), await openUploads(lab.bucket, '')]).toEqual([[], []])
 })
 
 test('jobs upload to MinIO with an assumed role and with a web identity, and print no warning', async () => {
