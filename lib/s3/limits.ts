@@ -21,6 +21,8 @@ export const S3_SMALL_AT_ONCE = 32
 export const S3_JOIN_RATE_MIN = 10_000
 /** While a server joins parts, progress is reported this often (ms). */
 export const S3_JOIN_REPORT_MS = 1000
+/** The same while sent bytes may still be in buffers. */
+export const S3_DRAIN_REPORT_MS = 1000
 /** An upload that waits for the lock of gc looks again after this time (ms). */
 export const S3_LOCK_POLL_MS = 3000
 /** The records of one batch of assets, and a manifest that is still merged with the next, have this size. */

@@ -8,6 +8,7 @@ import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { sleep } from '../../base/clock.ts'
 import { messageOf, RankzeroError } from '../../base/errors.ts'
+import { BufferedBytes } from '../../s3/buffered-bytes.ts'
 import { S3_LOCK_POLL_MS, S3_OBJECTS_AT_ONCE, S3_SMALL_AT_ONCE } from '../../s3/limits.ts'
 import type { Part } from '../../s3/object-store.ts'
 import {
@@ -22,7 +23,7 @@ import type { RemoteIndex } from './core-index.ts'
 import type { RemoteStore } from './store.ts'
 
 export interface UploadEvents {
-  /** Bytes have been sent. With 0, other work goes on: a look-up, hashing, or the joining of parts. */
+  /** Bytes have been sent. With 0, other work goes on: a look-up, hashing, draining or joining parts. */
   onProgress?: (bytes: number) => void
   /** gc holds the bucket. The upload waits, unless this throws. */
   onLocked?: (error: RankzeroError) => void
@@ -52,6 +53,7 @@ export class Uploader {
   /** Like `onProgress`, but not for what a failed attempt has done before. */
   onAdvance = (_bytes: number): void => {}
   readonly #events: UploadEvents
+  readonly #buffered = new BufferedBytes(() => this.#worked())
   /** Blobs that the index names as damaged, and whether they have been replaced. */
   #damaged = new Map<string, boolean>()
 
@@ -101,9 +103,10 @@ export class Uploader {
         return
       }
       const parts = this.#partsOf({ sha256, size })
-      if (parts.length > 1) await store.bucket.writeParts(key, parts, () => this.#worked(), isDamaged)
-      // An object of another size is damaged, and is replaced.
-      else await store.bucket.write(key, await parts[0]!.read(), stored === undefined ? null : undefined)
+      await this.#buffered.during(parts.length > 1
+        ? store.bucket.writeParts(key, parts, () => this.#worked(), isDamaged)
+        // An object of another size is damaged, and is replaced.
+        : store.bucket.write(key, await parts[0]!.read(), stored === undefined ? null : undefined))
       if (isDamaged) this.#damaged.set(sha256, true)
       this.sent.contents++
       store.memory.reached.delete(sha256)
@@ -132,6 +135,7 @@ export class Uploader {
       // Hashing a large file again takes longer than a stall may last.
       if (done <= (marks.get(stage + start) ?? 0) && (sent > 0 || start < S3_PART_BYTES_GROWN)) return
       marks.set(stage + start, done)
+      this.#buffered.add(sent)
       this.onAdvance(sent)
     }
   }
