@@ -1,7 +1,6 @@
 /** Bounds the local copies of media and artifact files. */
-import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { readdir, stat, statfs } from 'node:fs/promises'
-import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { storeOf } from '../artifact/index.ts'
 import { unlinkBlob } from '../artifact/layout.ts'
@@ -11,30 +10,14 @@ import { hexOf, type RemoteIndex } from '../artifact/remote/core-index.ts'
 import { removeStamp, stampedAt } from '../artifact/usage.ts'
 import { ARTIFACTS_FOLDER, MEDIA_FOLDER } from '../base/bucket-dir.ts'
 import { wallMs } from '../base/clock.ts'
-import { procStart } from '../journal/index.ts'
 import { readStatus } from '../ledger/run-directory.ts'
 import { ledgerPath } from '../ledger/run-paths.ts'
 import { blobKey, digestsOf, isDigest } from './contents.ts'
 import { CACHE_BYTES_MAX, CACHE_DISK_SHARE, CACHE_RECENT_MS } from './limits.ts'
+import { pinned } from './pins.ts'
 import type { RunStore } from './store.ts'
 
-const pinsOf = (parent: string): string => join(storeOf(parent), 'pins')
-
-/** Keeps the files of a version for as long as the process lives. */
-export function pin(parent: string, pid: number, digest: string): void {
-  if (pid === 0) return
-  mkdirSync(pinsOf(parent), { recursive: true })
-  writeFileSync(join(pinsOf(parent), `${digest} ${pid} ${procStart(pid)} ${hostname()}`), '')
-}
-
-function pinned(parent: string): string[] {
-  return (existsSync(pinsOf(parent)) ? readdirSync(pinsOf(parent)) : []).flatMap((name) => {
-    const [digest = '', pid, start, host] = name.split(' ')
-    if (host !== hostname() || procStart(Number(pid)) === Number(start)) return digest
-    rmSync(join(pinsOf(parent), name), { force: true })
-    return []
-  })
-}
+export { pin } from './pins.ts'
 
 /** Since when runs of this machine may need files: `any` at all, and those that the bucket has as well. */
 function neededSince(parent: string): { any: number; uploaded: number } {

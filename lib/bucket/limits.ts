@@ -33,6 +33,8 @@ export const DOWNLOAD_TRIES = 3
 export const [CACHE_BYTES_MAX, CACHE_DISK_SHARE] = [10 * KiB ** 3, 1 / 4]
 /** A file that was used within this time (ms) may be in a record that no status shows yet. */
 export const CACHE_RECENT_MS = 60_000
+/** Pins are renewed this often, and other hosts honor them this long (ms), which allows for wrong clocks. */
+export const [PIN_RENEW_MS, PIN_LEASE_MS] = [600_000, 24 * 3_600_000]
 /** A guest sends its entries this often (ms), and merges them into an ended run at most this often. */
 export const [GUEST_SEND_MS, GUEST_MERGE_MS] = [10_000, 60_000]
 /** Aliases of a run that are listed side by side, with two requests each. */

@@ -1,8 +1,8 @@
 /** When a machine may delete its ledger of a run, and its copies of media and artifact files. */
-import { existsSync, readdirSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import { contentPath, keep } from '../../lib/artifact/index.ts'
+import { contentPath, keep, storeOf } from '../../lib/artifact/index.ts'
 import { openRegistry } from '../../lib/artifact/registry.ts'
 import { offersOf, pushVersions } from '../../lib/artifact/remote/push.ts'
 import { Uploader } from '../../lib/artifact/remote/uploader.ts'
@@ -11,8 +11,9 @@ import { RankzeroError } from '../../lib/base/errors.ts'
 import { BUCKET_SILENT_MS } from '../../lib/base/limits.ts'
 import { pin, trimCache } from '../../lib/bucket/cache.ts'
 import { blobKey } from '../../lib/bucket/contents.ts'
-import { CACHE_RECENT_MS } from '../../lib/bucket/limits.ts'
+import { CACHE_RECENT_MS, PIN_LEASE_MS } from '../../lib/bucket/limits.ts'
 import { removeRun } from '../../lib/bucket/manage.ts'
+import { renewPins } from '../../lib/bucket/pins.ts'
 import { HEADS } from '../../lib/bucket/store.ts'
 import { isBucketView } from '../../lib/ledger/bucket-head.ts'
 import { openLedger, tryLock } from '../../lib/ledger/index.ts'
@@ -160,6 +161,25 @@ describe('the file cache', () => {
     vi.spyOn(Date, 'now').mockReturnValue(startedAt + ageMs)
     await trimCache(store, 0)
     expect(left()).toEqual(kept)
+  })
+
+  it.each([
+    ['another host has used recently', 0.9, ['move'], true],
+    ['another host still uses', 3, ['renew', 'move'], true],
+    ['a vanished host has used', 1.1, ['move', 'renew'], false],
+    ['a process of this host still uses', 3, [], true],
+  ])('on a shared volume, decides on a version that %s', async (_, leases, events, isKept) => {
+    const { store, left } = await filledCache()
+    const folder = join(storeOf(store.parent), 'pins')
+    const path = join(folder, ...readdirSync(folder))
+    const later = Date.now() + leases * PIN_LEASE_MS
+    vi.spyOn(Date, 'now').mockReturnValue(later)
+    for (const event of events) {
+      if (event === 'renew') await renewPins(store.parent)
+      else renameSync(path, `${path}-other`)
+    }
+    await trimCache(store, 0)
+    expect(left().includes('pinned')).toBe(isKept)
   })
 
   it('deletes nothing below its limit or during an outage', async () => {

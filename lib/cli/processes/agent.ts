@@ -1,5 +1,7 @@
 /** The hidden command `rankzero agent`. */
 import { agentOptions, runAgent } from '../../agent/index.ts'
+import { isBucketDir } from '../../base/bucket-dir.ts'
+import { keepRenewingPins } from '../../bucket/pins.ts'
 import { findSetting } from '../../config/find.ts'
 import { readConfig } from '../../config/layers.ts'
 import { cliOf } from '../../daemon/spawn.ts'
@@ -11,10 +13,12 @@ async function agent(argv: readonly string[]): Promise<number> {
   sources.layers = readConfig(process.env).layers
   const meeting = meetingOf(flags)
   const { dir: lockDir } = locksOf(meeting)
+  const dir = setting(flags, 'dir')
+  if (isBucketDir(dir)) keepRenewingPins(dir)
   return runAgent(agentOptions({
     // A head that it starts meets it there, whatever has changed meanwhile.
     meeting, run: runOf(flags, 'run'), env: { ...process.env, RANKZERO_LOCK_DIR: lockDir },
-    dir: setting(flags, 'dir'), lockDir, spoolCap: setting(flags, 'spoolCap'),
+    dir, lockDir, spoolCap: setting(flags, 'spoolCap'),
     overflowCap: setting(flags, 'overflowCap'), exitTimeoutMs: setting(flags, 'exitTimeoutMs'),
     systemMetricsMs: setting(flags, 'systemMetrics'), provenance: setting(flags, 'provenance'),
     secretFile: setting(flags, 'secretFile'),
