@@ -9,6 +9,7 @@ import type { Ledger } from '../ledger/index.ts'
 import { VERSION_METRICS_SLICE_MS } from './limits.ts'
 import { StepMetrics } from '../query/step-metrics.ts'
 import type { DueVersion } from '../state/metadata/artifacts.ts'
+import { lastOf } from '../state/metadata/saved-steps.ts'
 import type { State } from '../state/index.ts'
 import type { Metric } from '../state/model.ts'
 
@@ -26,9 +27,10 @@ export class VersionMetrics {
   }
 
   /** The values that are known when the version is committed. */
-  initial({ name, step, at, missing }: DueVersion): Record<string, number> {
+  initial({ key, name, step, at, missing }: DueVersion): Record<string, number> {
     if (step === null) return {}
-    return new StepMetrics(this.#ledger, this.#state, step).of({ name, version: 0, at, missing })
+    const by = lastOf(this.#state.artifacts.callsOf(key))
+    return new StepMetrics(this.#ledger, this.#state, step).of({ name, version: 0, at, missing, by })
   }
 
   /** Whether `update` has work to do. */

@@ -5,29 +5,49 @@
  * several times with different weights. Each restart begins a new pass, and a version gets the values of the
  * pass that saved it. If it stays unclear which value is meant, the version gets none, so retention keeps it.
  */
+import { precedes } from '../state/membership/launches.ts'
 import { isChild } from '../state/membership/members.ts'
 import type { Launch, Member, Rank } from '../state/model.ts'
-import type { Rewind, Save } from '../state/metadata/saved-steps.ts'
+import { correctedTime, type Moment, type Rewind, type Save } from '../state/metadata/saved-steps.ts'
 
 /** One call of `log()`. */
-export interface Logged {
-  member: Member
-  seq: number
-  time: number
+export interface Logged extends Moment {
   weight: number
   /** By column of its shape. */
   values: Float64Array
 }
 
-/** When the earliest process of each launch of fixed ranks started. */
-export type LaunchStarts = ReadonlyMap<Launch | null, number>
+/** The launch of a role that saved a version, or that was its newest when another role did. */
+export function launchAt(launches: readonly Launch[], { by, at }: Save): Launch | undefined {
+  return launches.find((launch) => launch === by?.member.launch)
+    ?? launches.findLast(({ started }) => started < (by === undefined ? at : correctedTime(by)))
+}
 
-export function launchStartsOf(members: readonly Member[]): LaunchStarts {
-  const starts = new Map<Launch, number>()
-  for (const { launch, startedAt } of members) {
-    if (launch?.kind === 'ranks') starts.set(launch, Math.min(starts.get(launch) ?? startedAt, startedAt))
+/** Negative if `a` came first. Clocks can be wrong, so they decide only what has no recorded order. */
+function compare(a: Moment, b: Moment): number {
+  if (a.member === b.member) return a.seq - b.seq
+  const [first, second] = [a.member.launch, b.member.launch]
+  if (first !== null && first.role === second?.role) {
+    if (precedes(first, second)) return -1
+    if (precedes(second, first)) return 1
+    // A rank that starts late is in the first pass of its launch, even if another rank has saved by then.
+    if (first === second && joinsLaunch(a) !== joinsLaunch(b)) return joinsLaunch(a) ? -1 : 1
   }
-  return starts
+  return correctedTime(a) - correctedTime(b)
+}
+
+const joinsLaunch = ({ member, seq }: Moment): boolean => seq === 0 && isFirstOfRank(member)
+
+const isFirstOfRank = (member: Member): boolean => member.launch?.kind === 'ranks'
+  && member.rank?.lives.find((life) => life.launch === member.launch && !isChild(life)) === member
+
+/** The ranks of a launch rewind together, so the saver's own call shows whether that was before its save. */
+function counterpart(start: Rewind, saver: Member, rewinds: readonly Rewind[]): Rewind {
+  const { member, seq, step } = start
+  if (seq === 0 || member.launch !== saver.launch || ![member, saver].every(isFirstOfRank)) return start
+  const callsOf = (caller: Member): Rewind[] =>
+    rewinds.filter((rewind) => rewind.member === caller && rewind.step === step)
+  return callsOf(saver)[callsOf(member).indexOf(start)] ?? start
 }
 
 /** The passes of one rank over one step, as seen from one version. */
@@ -43,20 +63,15 @@ export class Passes {
   readonly #count: number
 
   /** `siblings`: all versions of that name and step, in order, including `save`. */
-  constructor(
-    rank: Rank, rewinds: readonly Rewind[], step: number, save: Save, siblings: readonly Save[],
-    launchStarts: LaunchStarts,
-  ) {
+  constructor(rank: Rank, rewinds: readonly Rewind[], step: number, save: Save, siblings: readonly Save[]) {
     this.#step = step
-    // A rank that starts late is in the first pass of its launch, even if another rank has saved by then.
-    const startOf = ({ launch, startedAt }: Member, at: number): number =>
-      (at === 0 ? launchStarts.get(launch) : undefined) ?? startedAt
     this.#starts = [
       ...rank.lives.filter((member) => !isChild(member))
-        .map((member, at) => ({ member, seq: 0, time: startOf(member, at), step })),
+        .map((member) => ({ member, seq: 0, time: member.startedAt, step })),
       ...rewinds.filter((rewind) => rewind.member.rank === rank && rewind.step <= step),
-    ].sort((a, b) => a.time - b.time)
-    const passOf = ({ at }: Save): number => this.#starts.filter(({ time }) => time < at).length
+    ].sort(compare)
+    const passOf = ({ by, at }: Save): number => this.#starts.filter((start) =>
+      by === undefined ? start.time < at : compare(counterpart(start, by.member, rewinds), by) < 0).length
     this.#own = passOf(save)
     this.#taken = siblings.map(passOf)
     const together = siblings.filter((_, i) => this.#taken[i] === this.#own)
@@ -85,7 +100,7 @@ export class Passes {
   }
 
   #inPass(records: readonly Logged[], pass: number): Logged[] {
-    return records.filter(({ member, seq, time }) => pass === this.#starts.filter((start) =>
-      start.member === member ? start.seq < seq : start.time <= time).length)
+    return records.filter((record) =>
+      pass === this.#starts.filter((start) => compare(start, record) < 0).length)
   }
 }

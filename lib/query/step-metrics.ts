@@ -14,7 +14,7 @@ import { passOf } from '../state/rewinds/passes.ts'
 import { newSample, reduce } from '../state/rows/reduce.ts'
 import type { Save, Span } from '../state/metadata/saved-steps.ts'
 import { Collector } from './core-records.ts'
-import { launchStartsOf, Passes, type Logged } from './core-step-metrics.ts'
+import { launchAt, Passes, type Logged } from './core-step-metrics.ts'
 import { collect, decoded, outlined } from './reading.ts'
 
 type Shaped = Logged & { shape: Shape }
@@ -49,17 +49,15 @@ export class StepMetrics {
   of(save: Save): Record<string, number> {
     const [step, { saves, rewinds }] = [this.#step, this.#state.savedSteps]
     const siblings = [...new Set([...saves.get(step) ?? [], save])].filter(({ name }) => name === save.name)
-    const launchStarts = launchStartsOf(this.#state.roster.list)
     const passes = new Map(this.#state.roster.ranks.map((rank) =>
-      [rank, new Passes(rank, rewinds, step, save, siblings, launchStarts)]))
+      [rank, new Passes(rank, rewinds, step, save, siblings)]))
     const values: [string, number][] = []
     for (const [metric, byRank] of [...this.#records].sort(([a], [b]) => a.id - b.id)) {
       if (values.length === ARTIFACT_METRICS_MAX) break
       if (!metric.family.sealed.has(step)) continue
       const ranks = [...byRank].sort(([a], [b]) => a.rank - b.rank)
       // A rank that the saving launch no longer has would contribute its value from an earlier one.
-      const saver = this.#state.timeline.launches.of({ name: metric.role })
-        .findLast(({ started }) => started < save.at)
+      const saver = launchAt(this.#state.timeline.launches.of({ name: metric.role }), save)
       const isCurrent = ({ member }: Shaped): boolean =>
         saver === undefined || !precedes(member.launch!, saver)
       let chosen = ranks.map(([rank, records]) => passes.get(rank)!.own(records.filter(isCurrent)))

@@ -155,7 +155,7 @@ export class State {
       case 'gap': this.gaps.push(body); return
       case 'part': return this.artifacts.stored(body)
       case 'version':
-        this.savedSteps.saved(body)
+        this.savedSteps.saved(body, this.artifacts.callsOf((body as Notes['version']).key))
         return this.artifacts.committed(body)
       case 'lost-versions': return void (this.artifacts.lost = (body as Notes['lost-versions']).ids)
       case 'damaged': return this.damaged((body as Notes['damaged']).what)

@@ -76,12 +76,6 @@ async function expectResume(sandbox: Sandbox, recorded: Recorded, state: string,
   return rows
 }
 
-/** A resume recomputes `metrics`, and the result depends on the clock being later than the fixture. */
-function versionsAfterResume({ stored }: Recorded, ...added: object[]): Outputs {
-  const kept = (stored[LIST_VERSIONS] as object[]).map((version) => ({ ...version, metrics: {} }))
-  return { [LIST_VERSIONS]: [...kept, ...added] }
-}
-
 interface DerivedKinds {
   snapshots: boolean
   segments: boolean
@@ -181,7 +175,14 @@ describe('a runs directory', () => {
         await expectResume(sandbox, directory, 'state'),
       )
       if (!release.since('artifact registry 1')) return
-      await expectOutputs(sandbox, versionsAfterResume(directory, { version: 3, step: 3 }))
+      const [first, second] = directory.stored[LIST_VERSIONS] as object[]
+      // Registry 1 stored the run's newest values. A resume corrects them to those of each version's step.
+      const corrected = [
+        { ...first, metrics: { loss: 101.5, 'train/tokens': 0.5 } },
+        { ...second, metrics: { loss: 102.5, 'train/tokens': 0.4, edge: 5e-324 } },
+      ]
+      const kept = release.since('artifact registry 2') ? [first, second] : corrected
+      await expectOutputs(sandbox, { [LIST_VERSIONS]: [...kept, { version: 3, step: 3 }] })
       expect(await weightsOf(sandbox, 'best')).toBe('weights 1')
     },
   )
@@ -226,7 +227,8 @@ describe('a bucket', () => {
         { version: 3, aliases: ['late'] },
         { version: 4, step: 3 },
       ]
-      await expectOutputs(sandbox, versionsAfterResume(bucket, ...added), reader)
+      const kept = bucket.stored[LIST_VERSIONS] as object[]
+      await expectOutputs(sandbox, { [LIST_VERSIONS]: [...kept, ...added] }, reader)
       expect(await weightsOf(sandbox, 'late', reader)).toBe('weights 4')
     },
   )

@@ -194,6 +194,12 @@ export class Artifacts {
       && all.some((one) => one !== null && 'version' in one && one.version === id))
   }
 
+  /** The calls of a version, until it is committed as a whole. */
+  callsOf(key: string): Piece[] {
+    const group = this.groups.get(key)
+    return group === undefined ? [] : freshOf(group)
+  }
+
   /** Said, and not stored as far as is known. */
   open(): Piece[] {
     return [...this.active].flatMap(({ pieces }) => [...pieces.values()])

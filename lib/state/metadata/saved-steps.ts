@@ -12,15 +12,29 @@ import type { Member } from '../model.ts'
 import { jsonOf } from '../payload.ts'
 import type { Batch } from '../types.ts'
 
-export type Save = Pick<CommittedVersion, 'name' | 'version' | 'at' | 'missing'>
-
-/** A call of `resume()`: the process logs the steps from `step` on again. */
-export interface Rewind {
+/** A record of a process. `time` is by the clock of its node. */
+export interface Moment {
   member: Member
   seq: number
   time: number
+}
+
+export interface Save extends Pick<CommittedVersion, 'name' | 'version' | 'at' | 'missing'> {
+  /** The last of its `artifact()` calls. Unknown if the ledger has lost them. */
+  by?: Moment | undefined
+}
+
+/** A call of `resume()`: the process logs the steps from `step` on again. */
+export interface Rewind extends Moment {
   step: number
 }
+
+/** By the clock of the aggregator of its job. */
+export const correctedTime = ({ member, time }: Moment): number => time + member.clock.offset
+
+export const lastOf = (calls: readonly Moment[]): Moment | undefined =>
+  calls.map(({ member, seq, time }) => ({ member, seq, time }))
+    .sort((a, b) => correctedTime(a) - correctedTime(b)).at(-1)
 
 /** Consecutive ledger entries. */
 export interface Span {
@@ -48,12 +62,13 @@ export class SavedSteps {
   private batches = 0
   private records = 0
 
-  saved({ name, version, step, at, missing }: CommittedVersion): void {
+  saved({ name, version, step, at, missing }: CommittedVersion, calls: readonly Moment[]): void {
     if (step === null) return
+    const by = lastOf(calls)
     const saves = this.saves.get(step) ?? []
     const known = saves.find((save) => save.name === name && save.version === version)
-    if (known === undefined) saves.push({ name, version, at, missing })
-    else if (known.missing.length > 0) Object.assign(known, { at, missing })
+    if (known === undefined) saves.push({ name, version, at, missing, by })
+    else if (known.missing.length > 0) Object.assign(known, { at, missing, by })
     this.saves.set(step, saves)
     this.stale.add(step)
   }
