@@ -41,7 +41,7 @@ export class Parts {
     const { run, dir, state, clock, committer, report, uploader } = context
     const { diagnosis = true, onHang = 'report', endMs } = options
     const history: Notice[] = []
-    const uploaded = (): number => context.outboxes.uploaded + Math.max(0, context.files.progressAt)
+    const uploaded = (): number => Math.max(0, context.files.progressAt)
     this.#context = context
     this.versions = new Versions({ ...context, endMs, isSync: options.closing, uploaded })
     this.answers = new Answers(context, this.versions)

@@ -27,6 +27,7 @@ export class Storage implements Part {
   readonly #report: UploadReport | null
   readonly #index: (ms: number) => Promise<void>
   #uploaded = 0
+  #versions = 0
   #movedAt = monotonicMs()
   #trimmedAt = -Infinity
   /** When the uploads last kept up with the checkpoints. */
@@ -71,8 +72,11 @@ export class Storage implements Part {
   }
 
   tick(isEnding: boolean): void {
-    const [now, { outboxes, files }] = [monotonicMs(), this.#context]
-    const hasMoved = outboxes.uploaded !== this.#uploaded
+    const [now, { outboxes, files, state }] = [monotonicMs(), this.#context]
+    const [hasMoved, { length }] = [outboxes.uploaded !== this.#uploaded, state.artifacts.complete]
+    // After an outage, a version may get its number only just before the uploads would count as stalled.
+    if (length !== this.#versions) this.#movedAt = now
+    this.#versions = length
     this.#uploaded = outboxes.uploaded
     this.#watchBacklog(now, hasMoved)
     this.#movedAt = hasMoved || !isEnding ? now : Math.max(this.#movedAt, files.progressAt)

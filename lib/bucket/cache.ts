@@ -17,8 +17,6 @@ import { CACHE_BYTES_MAX, CACHE_DISK_SHARE, CACHE_RECENT_MS } from './limits.ts'
 import { pinned } from './pins.ts'
 import type { RunStore } from './store.ts'
 
-export { pin } from './pins.ts'
-
 /** Since when runs of this machine may need files: `any` at all, and those that the bucket has as well. */
 function neededSince(parent: string): { any: number; uploaded: number } {
   const since = { any: Infinity, uploaded: Infinity }

@@ -26,9 +26,10 @@ import { AnswerFile } from '../journal/answers.ts'
 import type { Download } from '../ledger/fetcher.ts'
 import { tryLock } from '../ledger/lockdb.ts'
 import type { Answer } from '../record/answers.ts'
-import { pin, trimCache } from './cache.ts'
+import { trimCache } from './cache.ts'
 import { digestsOf, fetchBlobs } from './contents.ts'
 import { DOWNLOAD_TRIES, KEY_POLL_MS, URGENT_COMMIT_MS } from './limits.ts'
+import { pin } from './pins.ts'
 import { fetchManifests, indexOf, mirrorVersions, withRegistry } from './registry.ts'
 import { isLasting, type RunStore } from './store.ts'
 
@@ -52,6 +53,8 @@ export async function fetchVersion(store: RunStore, wanted: Wanted): Promise<str
 
 const isExact = (reference: string): boolean => digestIn(reference) !== undefined || /:v?\d+$/.test(reference)
 
+const isUploading = ({ lost, isIncomplete }: Reservation): boolean => !lost && !isIncomplete
+
 function resolve(index: RemoteIndex, { reference, project }: Wanted, owner?: string): Reservation | null {
   const [digest, { entries, pending = [] }] = [digestIn(reference), index]
   const all = [...entries, ...pending]
@@ -60,7 +63,7 @@ function resolve(index: RemoteIndex, { reference, project }: Wanted, owner?: str
   const view = structuredClone(index)
   addEntries(
     view,
-    pending.filter((one) => owner !== undefined && one.owner === owner && !one.lost && !one.isIncomplete),
+    pending.filter((one) => owner !== undefined && one.owner === owner && isUploading(one)),
   )
   return resolveReference(reference, lookupOf(view), project)
 }
@@ -124,7 +127,11 @@ class VersionFetch {
     let index = await indexOf(store)
     this.#target ??= isExact(wanted.reference) ? resolve(index, wanted) : null
     if (this.#target === null) {
-      if (await this.#askAggregator(index)) index = await indexOf(store)
+      const isUnsure = Boolean(wanted.use?.journal) && !(await this.#askAggregator())
+      if (wanted.use?.journal) index = await indexOf(store)
+      // Any upload of that name may then be the job's own.
+      const mayCount = (one: Reservation): boolean => isUploading(one) && wanted.reference.includes(one.name)
+      if (isUnsure && index.pending?.some(mayCount)) return null
       this.#target = resolve(index, wanted, this.#job?.owner)
     }
     if (this.#target === null) return ''
@@ -139,15 +146,11 @@ class VersionFetch {
     return digestReference(target.name, digest)
   }
 
-  /** It answers once the index has all versions of the job. False if there is no aggregator to ask. */
-  async #askAggregator({ pending = [] }: RemoteIndex): Promise<boolean> {
-    const { use, reference } = this.#wanted
-    if (!use?.journal) return false
-    const mayBeOwn = pending.some(({ name, lost }) => !lost && reference.includes(name))
+  /** It answers once the index has all versions of the job. False if it cannot be reached. */
+  async #askAggregator(): Promise<boolean> {
     for (this.#patience.state = NO_AGGREGATOR; !this.#hear(); await sleep(ANSWER_POLL_MS)) {
-      if (this.#isClosed || this.#answers?.isOver !== false) break
-      // A job without an aggregator has no versions.
-      if (!mayBeOwn && this.#answers.silentMs >= AGGREGATOR_ABSENT_MS) break
+      const file = this.#answers
+      if (this.#isClosed || file?.isOver !== false || file.silentMs >= AGGREGATOR_ABSENT_MS) return false
     }
     return true
   }

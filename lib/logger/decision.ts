@@ -20,7 +20,7 @@ export const UNANSWERED =
   'this node did not log in an earlier launch, and rank 0 has not named the run of this one. Its values may ' +
   'go to an earlier run. Put rankzero run in front of each launcher.'
 
-/** Whether this rank of a peer has run before without `init()`, so the head may know more launches. */
+/** Whether this rank of a peer has run without `init()`, so the head may know more launches. */
 export function hasMissedLaunch(path: string, mine: LoggedClaim, events: readonly JobLine[]): boolean {
   if (!mine.root || mine.root === mine.home || mine.role || mine.under) return false
   const known = new Set(events.flatMap((one) => ('home' in one ? one.pid : [])))

@@ -37,6 +37,43 @@ it.concurrent.for([true, false])(
   },
 )
 
+it.concurrent('uploads the newest version first, and goes on after SIGTERM', async (context) => {
+  const site = siteOf(context)
+  const machine = await site.machine()
+  slowDown(machine, 2200)
+  const [isOld, slow] = [(body: Buffer) => body.length === SIZE + 1, machine.proxy.before]
+  machine.proxy.before = (call) => (isOld(call.body) ? new Promise(() => {}) : slow(call))
+  const job = machine.begin([
+    'import signal',
+    'signal.signal(signal.SIGTERM, lambda *_: open("stop", "w"))',
+    `for n in range(2): print(run.artifact("net", os.urandom(${SIZE + 1}), step=9 - n).wait())`,
+    'wait_for("stop")',
+    ...MODEL,
+  ])
+  await printed(job, 'net:2')
+  job.child.kill()
+  expect((await job.ended).stderr).toMatch(/still pending: net:1, net:2\n/)
+  machine.dispose()
+  const next = await site.skipWait().machine()
+  expect(await next.ok('artifacts', 'get', 'net:latest', '--out', 'net')).toContain('8 files')
+})
+
+it.concurrent('raises in use() and the drop-ins if it cannot fetch a version', async (context) => {
+  const site = siteOf(context)
+  await (await site.machine()).script(['run.artifact("net", b"weights")'])
+  const machine = await site.machine()
+  machine.proxy.answer = ({ line }) => (/^GET \S+\/blobs\//.test(line) ? 403 : null)
+  const stdout = await machine.script([
+    'from rankzero import comet, wandb',
+    'for use in (run.use, wandb.init().use_artifact, comet.start().get_artifact):',
+    '    try: use("net:latest")',
+    '    except (rankzero.RankzeroError, wandb.errors.CommError, comet.exceptions.CometException):',
+    '        print("error")',
+    'print(run.use("absent"))',
+  ])
+  expect(stdout).toBe('error\nerror\nerror\nNone\n')
+})
+
 it.concurrent.for(['stall', 'timeout', 'signal'])(
   'stops at a %s, and keeps the version pending',
   async (cause, context) => {
@@ -48,7 +85,7 @@ it.concurrent.for(['stall', 'timeout', 'signal'])(
       [...MODEL, 'run.artifact("net", "net").wait()'],
       cause === 'timeout' ? ['--exit-timeout', '15'] : [],
     )
-    if (cause === 'signal') await printed(job, 'uploading').then(() => job.child.kill())
+    if (cause === 'signal') await printed(job, 'uploading').then(() => job.child.kill('SIGINT'))
     const { code, stderr } = await job.ended
     expect([code, stderr]).toEqual([0, expect.stringMatching(/not uploaded.*net:1/)])
     expect((await laptop.run(['artifacts', 'get', 'net', '--out', 'net'])).stderr).toContain('no artifact')

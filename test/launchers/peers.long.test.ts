@@ -46,6 +46,22 @@ describe('undeclared nodes', () => {
     await nodes.expectRuns(training('a'), training('b'))
   })
 
+  it('tell an absent artifact from one that only the head node has', async (context) => {
+    const nodes = await TwoNodes.make(context, 'separate disks')
+    const script = [
+      'import os, time, rankzero',
+      'run = rankzero.init()',
+      'if run.rank == 0: open(run.artifact("net", b"weights").wait(), "w")',
+      'while not os.path.exists("net:1"): time.sleep(0.1)',
+      'print(run.use("absent"), bool(run.use("net")))',
+    ]
+    nodes.write('use.py', script.join('\n'))
+    const jobs = nodes.onBoth(wrapped(`${BY_HAND} python use.py`))
+    await expect.poll(jobs[1].stderr).toContain('the head node has net:1')
+    await nodes.ok(nodes.on(0, 'cp -a disk/runs/.assets copy; cd disk-1/runs; rm -rf .assets; mv ../../copy .assets'))
+    expect((await nodes.ok(...jobs)).map(({ stdout }) => stdout)).toEqual(['None True\n', 'None True\n'])
+  })
+
   it('resume by a key in the script', async (context) => {
     const nodes = await TwoNodes.make(context)
     await nodes.ok(...nodes.onBoth(wrapped(`${JOB} a --key k --late 0`)))

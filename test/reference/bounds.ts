@@ -7,6 +7,7 @@ import {
   HEAD_SEARCH_MS, HOST_LOOKUP_MS, PEER_SILENT_MS, PROVENANCE_END_MS,
 } from '../../lib/agent/limits.ts'
 import { MEMBER_SILENT_MS } from '../../lib/aggregator/limits.ts'
+import { ANSWER_SILENCE_MS } from '../../lib/artifact/limits.ts'
 import { COMET_CHECK_MS, COMET_LAST_BEAT_MS } from '../../lib/backend/comet/limits.ts'
 import { DISK_ANSWER_MS, EXIT_TIMEOUT_MS, JOIN_TIMEOUT_MS, UPLOAD_STALL_MS } from '../../lib/base/limits.ts'
 import { FOREIGN_HEAD_MS, PROGRAM_ANSWER_MS, SYNC_FULL_DISK_MS, SYNC_STALL_MS } from '../../lib/cli/limits.ts'
@@ -105,7 +106,7 @@ const AFTER: Part = {
     ['End of the run, or this node\'s delivery if it joined the run', EXIT_TIMEOUT_MS + END_LOOK_MS,
       '`--exit-timeout` (EXIT_TIMEOUT_MS) + END_LOOK_MS', 'stderr reports pending data; `sync` delivers it',
       `${DISK}, ${HEAD}, ${NET}`],
-    ['… files for the run\'s bucket or head node, without progress or after a signal', UPLOAD_STALL_MS,
+    ['… files for the run\'s bucket or head node, without progress or after Ctrl-C', UPLOAD_STALL_MS,
       'UPLOAD_STALL_MS, or an `--exit-timeout` that is set', 'stderr lists them; they stay pending',
       'test/bucket/files.long.test.ts'],
     ['… after a signal from a launcher that is stopping its tasks', STOPPED_WAIT_MS + END_LOOK_MS,
@@ -132,6 +133,8 @@ const TRAINER: Part = {
       `${DISK}, ${HEAD}`],
     ['First access to `run.id` or `run.dir` in unsupervised Python', ID_WAIT_MS, 'ID_WAIT_MS',
       'None, until the agent has found the run', 'test/python/handle.test.ts'],
+    ['`wait()` and `use()` of an artifact, without progress', ANSWER_SILENCE_MS, 'ANSWER_SILENCE_MS',
+      '`wait()` warns and returns no version; `use()` raises', 'test/artifact/answers.long.test.ts'],
     ['`end()`', 0, 'Process exit waits instead', '—', HEAD],
     ['… in Python, with values still pending on a device', EXIT_TIMEOUT_MS, 'RANKZERO_EXIT_TIMEOUT',
       'The values are counted as lost', 'test/python/device.long.test.ts'],
