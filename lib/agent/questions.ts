@@ -1,4 +1,4 @@
-/** Takes the questions of this node's processes to the aggregator, and its answers back (journal/answers.ts). */
+/** Relays the questions of this node's processes, and the aggregator's answers (journal/answers.ts). */
 import { existsSync } from 'node:fs'
 import { AnswerFile } from '../journal/answers.ts'
 import { answersPath } from '../journal/place.ts'

@@ -31,6 +31,7 @@ export class Answers implements Part {
   /** When an agent last reported that it is reading the files of a version. */
   #storingAt = -Infinity
   #isOver = false
+  #pushing: NodeJS.Immediate | undefined
 
   constructor(run: Pick<VersionsOptions, 'state' | 'uploader'>, versions: Versions) {
     this.#run = run
@@ -58,8 +59,6 @@ export class Answers implements Part {
     if (entry.type !== 'note' || entry.kind !== 'version') return
     this.#pushing ??= setImmediate(() => this.#push())
   }
-
-  #pushing: NodeJS.Immediate | undefined
 
   finish(): Promise<void> {
     this.#isOver = true

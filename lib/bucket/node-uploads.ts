@@ -39,7 +39,8 @@ export class NodeUploads {
         if (one.isIncomplete === true || one.lost === 'abandoned') continue
         // Completing another version would upload it out of turn.
         const blobs = await contentsOf(this.#versions.store, [hexOf(one.manifest)])
-        if (await this.#hasSentOwn(blobs, blobsOf(listed))) await completeVersion(this.#versions, hexOf(one.manifest))
+        if (await this.#hasSentOwn(blobs, blobsOf(listed)))
+          await completeVersion(this.#versions, hexOf(one.manifest))
       }
     }
     await trimCache(store).catch(() => {})

@@ -16,7 +16,7 @@ export interface AgentLink {
 
 const NO_ANSWER = "the run's aggregator has not answered, so wait() returns no version. See rankzero status"
 
-/** By journal. A sweep may keep the handles of thousands of runs, so each new run closes the finished ones. */
+/** By journal. A sweep may keep the handles of thousands of runs, so each new run closes finished ones. */
 const open = new Map<string, AnswerFile>()
 
 function ask(journal: string, serial: number): AnswerFile | null {

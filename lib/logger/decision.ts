@@ -17,8 +17,8 @@ export const UNDECIDED =
   'did not respond. It may overwrite an earlier step. Put rankzero run in front of each srun.'
 
 export const UNANSWERED =
-  'this node did not log in an earlier launch, and rank 0 has not named the run of this one. Its values may ' +
-  'go to an earlier run. Put rankzero run in front of each launcher.'
+  'this node did not log in an earlier launch, and rank 0 has not named the run of this one. Its values ' +
+  'may go to an earlier run. Put rankzero run in front of each launcher.'
 
 /** Whether this rank of a peer has run without `init()`, so the head may know more launches. */
 export function hasMissedLaunch(path: string, mine: LoggedClaim, events: readonly JobLine[]): boolean {

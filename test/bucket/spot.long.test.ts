@@ -12,7 +12,7 @@ const [, RECIPE = ''] = /## Spot instances[^]*?```py\n([^]*?)```/.exec(GUIDE) ??
 const SCRIPT = `import hashlib, os, time
 ${RECIPE.replace('= 1000, 100', '= 60, 10').replace(
   '    stop = ',
-  '    while str(step) == os.environ["PAUSE"] and not signals: print("paused", flush=True), time.sleep(0.2)\n$&',
+  '    while str(step) == os.environ["PAUSE"] and not signals: os.write(1, b"paused"), time.sleep(0.2)\n$&',
 )}
 print("from", first, "weights", hashlib.sha256(model.module.weight.detach().numpy()).hexdigest())`
 
@@ -40,7 +40,8 @@ it('survives five preemptions and a throttled resume', { timeout: 600_000 }, asy
         'torchrun --nnodes 2 --node-rank $NODE --master-addr h0 train.py',
     )
   }
-  const processes = () => [0, 1].flatMap((node) => ['rankzero', 'train.py'].flatMap((one) => nodes.net.pids(node, one)))
+  const processes = () =>
+    [0, 1].flatMap((node) => ['rankzero', 'train.py'].flatMap((one) => nodes.net.pids(node, one)))
   const loseMachines = async () => {
     await expect.poll(() => processes().map((pid) => kill(pid))).toEqual([])
     for (const disk of ['disk', 'disk-1'].map((name) => join(nodes.place.root, name)))

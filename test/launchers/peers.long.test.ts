@@ -58,7 +58,9 @@ describe('undeclared nodes', () => {
     nodes.write('use.py', script.join('\n'))
     const jobs = nodes.onBoth(wrapped(`${BY_HAND} python use.py`))
     await expect.poll(jobs[1].stderr).toContain('the head node has net:1')
-    await nodes.ok(nodes.on(0, 'cp -a disk/runs/.assets copy; cd disk-1/runs; rm -rf .assets; mv ../../copy .assets'))
+    await nodes.ok(
+      nodes.on(0, 'cp -a disk/runs/.assets copy; cd disk-1/runs; rm -rf .assets; mv ../../copy .assets'),
+    )
     expect((await nodes.ok(...jobs)).map(({ stdout }) => stdout)).toEqual(['None True\n', 'None True\n'])
   })
 

@@ -11,7 +11,7 @@ from .._base.limits import ANSWER_SILENCE_MS
 NO_ANSWER = "the run's aggregator has not answered, so wait() returns no version. See rankzero status"
 
 _open: Dict["Answers", int] = {}
-"""Descriptors. A sweep may keep the handles of thousands of runs, so each new run closes the finished ones."""
+"""Descriptors. A sweep may keep the handles of thousands of runs, so each new run closes finished ones."""
 
 
 class Answers:
@@ -45,7 +45,7 @@ class Answers:
         return {"version": None, "warning": NO_ANSWER} if is_over else None
 
     def _read(self) -> None:
-        """Takes no lock, since a signal handler or a fork may call it too. Reading a line twice is harmless."""
+        """Takes no lock, since a signal handler or fork may call it. Reading a line twice is harmless."""
         with suppress(OSError, KeyError):
             offset, found = self._offset, os.fstat(_open[self])
             if found.st_mtime_ns != self._seen[0]:
