@@ -55,7 +55,7 @@ export class Versions implements Part {
   readonly #snapshots: SnapshotCleaner
   readonly #metrics: VersionMetrics
   readonly #bucket: BucketVersions | null
-  /** Since when each call has been waiting for its files to be stored. */
+  /** Since when each call has been waiting for its files to be stored, and to arrive here. */
   readonly #unstoredSince = new WeakMap<Piece, number>()
   /** Set when a stored part turned out to be unusable, which makes its version due again. */
   #hasRejected = false
@@ -220,9 +220,12 @@ export class Versions implements Part {
       this.#unstoredSince.set(piece, since)
       return !isLast && !piece.member.hasEnded && now - since < ARTIFACT_SILENCE_MS
     }
+    const held = new Set<string>()
     for (const due of this.#options.state.artifacts.due(isLast, holdsBack)) {
+      if (held.has(due.name)) continue
       const what = attemptId(due)
       const tryAt = this.#tryAt.get(what) ?? -Infinity
+      if (tryAt < Infinity && holdsBack(due.last)) held.add(due.name)
       if (isLast ? tryAt === Infinity && this.#bucket !== null : now < tryAt) continue
       if (!isLast && !this.#isCurrent([due])) return
       this.#guarded(`cannot commit the version of ${due.name}`, () => {
@@ -230,6 +233,7 @@ export class Versions implements Part {
         const version = this.#commit(due, metrics, isLast)
         this.#tryAt.set(what, version === null ? now + ARTIFACT_RETRY_MS : Infinity)
         if (version === null) return
+        held.delete(due.name)
         if (this.#bucket === null) this.#note('version', version)
         else this.#bucket.reserve(version, metrics, this.#isOfThisJob(due))
       })
