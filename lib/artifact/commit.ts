@@ -33,7 +33,7 @@ export function commitVersion(
   // In a bucket, times order the versions and the moves of aliases.
   if (call?.isNewest && file.isMirror) said.at = Math.max(said.at, newestTime(file, name) + 1)
   const id = replayed?.['missing'] === '[]' ? Number(replayed['of'])
-    : saidBefore(file, said, isNew) ?? insert(file, said)
+    : saidBefore(file, said, isNew, isNew && call.isNewest ? version.at : -Infinity) ?? insert(file, said)
   note(file, said, id, isNew ? call.at : null)
   const isRemoved = file.number('SELECT removed FROM versions WHERE id = ?', id) !== null
   const contents = files.flatMap(({ uri, sha256 }) => uri === undefined ? sha256! : [])
@@ -45,7 +45,14 @@ export function commitVersion(
 const newestTime = (file: RegistryFile, name: string): number => file.number(`SELECT max(at) FROM (SELECT at
   FROM versions WHERE name = ? UNION ALL SELECT at FROM audit WHERE name = ?)`, name, name) ?? 0
 
-function saidBefore(file: RegistryFile, said: Said, isNew: boolean): number | null {
+/** Whether a complete version was logged after this incomplete one, and before the time. */
+const isSuperseded = (file: RegistryFile, id: number, time: number): boolean => file.all(`SELECT later.at
+  FROM versions AS own JOIN versions AS later USING (name, project) WHERE own.id = ? AND own.missing != '[]'
+  AND later.version > own.version AND later.missing = '[]' AND later.removed IS NULL`, id)
+  .some(({ at }) => Number(at) <= time)
+
+/** `calledAt`: the call must come after the versions that were logged until then. */
+function saidBefore(file: RegistryFile, said: Said, isNew: boolean, calledAt: number): number | null {
   const { run, name, step, content } = said
   const own = file.all(`SELECT of, commits.content, removed FROM commits JOIN versions ON versions.id = of
     WHERE commits.run = ? AND commits.name = ? AND commits.step IS ? ORDER BY commits.id DESC`,
@@ -56,7 +63,9 @@ function saidBefore(file: RegistryFile, said: Said, isNew: boolean): number | nu
   const same = own.find((row) => row['content'] === content && isCurrent(row))
   const last = same ?? own[0]
   // What is removed stays so, and its files may be gone.
-  const more = last === undefined || last['removed'] !== null ? null : addTo(file, Number(last['of']), said)
+  const mayGrow = last !== undefined && last['removed'] === null
+    && (said.missing.length > 0 || same !== undefined || !isSuperseded(file, Number(last['of']), calledAt))
+  const more = mayGrow ? addTo(file, Number(last['of']), said) : null
   if (more !== null) return more
   if (same !== undefined) return Number(same['of'])
   if (said.missing.length > 0) return null

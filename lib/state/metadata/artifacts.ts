@@ -264,9 +264,12 @@ export class Artifacts {
     const key = keyOf(repeat)
     const group: Group = this.groups.get(key) ?? { key, pieces: new Map<number, Piece>(), committed: null }
     this.groups.set(key, group)
+    const isRestart = isCurrent(piece) && !hasCurrent(group)
     group.pieces.set(piece.rank, piece)
     if (repeat && serial !== undefined) group.before = keyOf(repeat - 1)
     this.setOutcome(piece, piece)
+    // A save that repeats an interrupted one comes after the earlier calls of its own attempt.
+    if (serial !== undefined && isRestart) this.active.delete(group)
     this.active.add(group)
     this.records.set(idOf(piece.member.instance, piece.seq), group)
     this.addsNothing(group)
@@ -415,12 +418,19 @@ function shownOf(committed: CommittedVersion): VersionStatus {
 function freshOf({ pieces }: Group): Piece[] {
   const all = [...pieces.values()].filter(({ member }) => member.state !== 'rank-conflict')
     .sort((a, b) => a.rank - b.rank)
-  const fresh = all.filter(({ member }) => isNewest(member, member.rank!))
+  const fresh = all.filter(isCurrent)
   return fresh.length > 0 ? fresh : all
 }
 
 const isNewest = (member: Member, { lives }: Rank): boolean =>
   isChild(member) || lives.findLast((life) => !isChild(life)) === member
+
+const isCurrent = ({ member }: Piece): boolean => member.rank !== null && isNewest(member, member.rank)
+
+function hasCurrent({ pieces }: Group): boolean {
+  for (const piece of pieces.values()) if (isCurrent(piece)) return true
+  return false
+}
 
 type Described = Omit<DueVersion, 'key' | 'sign' | 'lists' | 'missing' | 'parts' | 'calls' | 'last'>
 
