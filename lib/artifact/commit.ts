@@ -12,7 +12,7 @@ import { filesIn, storeManifest } from './manifests.ts'
 import type { RegistryFile } from './registry-file.ts'
 import { Reach } from './reach.ts'
 import type { Call, NewVersion, Version } from './types.ts'
-import { latestOf, nextNumber, versionById } from './version-rows.ts'
+import { aliasedBy, latestOf, nextNumber, versionById } from './version-rows.ts'
 
 interface Said extends NewVersion {
   files: ArtifactFile[]
@@ -128,6 +128,10 @@ function note(
   for (const alias of aliases) {
     const why = whyNoAlias(alias)
     const by = { at, who: `run ${run}`, name, version }
+    // In a bucket, another machine may have moved the alias away since, and the later move counts.
+    if (file.isMirror && newCallAt !== null && aliasedBy(file, said.project, name, alias) === version) {
+      tell(file, { ...by, what: 'alias', detail: alias })
+    }
     // The version is worth more than a name that it cannot have.
     if (why === null) moveAlias(file, by, alias)
     else tell(file, { ...by, what: 'alias refused', detail: why })
