@@ -133,6 +133,8 @@ class VersionFetch {
       const mayCount = (one: Reservation): boolean => isUploading(one) && wanted.reference.includes(one.name)
       if (isUnsure && index.pending?.some(mayCount)) return null
       this.#target = resolve(index, wanted, this.#job?.owner)
+      // In an outage, `wait()` returns a digest that only the aggregator can bring to the index.
+      if (isUnsure && this.#target === null && digestIn(wanted.reference) !== undefined) return null
     }
     if (this.#target === null) return ''
     const [target, digest] = [this.#target, hexOf(this.#target.manifest)]
