@@ -27,6 +27,7 @@ export class BucketVersions {
   #settledJob = 0
   /** Since when `use()` has been asking while nothing was uploaded, and when it last asked. */
   #wait = { progress: 0, since: 0, askedAt: -Infinity }
+  #stall = { progress: 0, at: -Infinity }
 
   constructor(options: BucketVersionsOptions, { numbers }: Pick<Keeper, 'numbers'>) {
     this.#options = options
@@ -68,13 +69,17 @@ export class BucketVersions {
     if (this.#numbers.isBusy || !this.reservations.isSettled) return null
     const isSameWait = progress === this.#wait.progress && now - this.#wait.askedAt < UPLOAD_ABANDONED_MS / 2
     this.#wait = { progress, since: isSameWait ? this.#wait.since : now, askedAt: now }
-    if (this.#isStalled) this.reservations.changed('uploads')
+    // Once per period, because no other process gets an answer until the uploads are settled again.
+    if (now - this.#wait.since >= UPLOAD_ABANDONED_MS) {
+      this.#stall = { progress, at: (this.#wait.since = now) }
+      this.reservations.changed('uploads')
+    }
     return { owner: this.reservations.owner, progress }
   }
 
   get #isStalled(): boolean {
-    const { progress, since, askedAt } = this.#wait
-    return progress === this.#options.uploaded() && askedAt - since >= UPLOAD_ABANDONED_MS
+    const { progress, at } = this.#stall
+    return progress === this.#options.uploaded() && monotonicMs() - at < UPLOAD_ABANDONED_MS
   }
 
   #facts(): RunFacts {
