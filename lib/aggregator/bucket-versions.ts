@@ -64,7 +64,7 @@ export class BucketVersions {
 
   /** The answer to `use()`. Null until the index has all that this job knows. */
   answer(): Omit<Answer, 'to'> | null {
-    const [now, progress] = [monotonicMs(), this.#options.uploaded()]
+    const [now, progress] = [monotonicMs(), this.#progress]
     this.tick()
     if (this.#numbers.isBusy || !this.reservations.isSettled) return null
     const isSameWait = progress === this.#wait.progress && now - this.#wait.askedAt < UPLOAD_ABANDONED_MS / 2
@@ -77,9 +77,13 @@ export class BucketVersions {
     return { owner: this.reservations.owner, progress }
   }
 
+  get #progress(): number {
+    return this.#options.uploaded() + this.reservations.progress
+  }
+
   get #isStalled(): boolean {
     const { progress, at } = this.#stall
-    return progress === this.#options.uploaded() && monotonicMs() - at < UPLOAD_ABANDONED_MS
+    return progress === this.#progress && monotonicMs() - at < UPLOAD_ABANDONED_MS
   }
 
   #facts(): RunFacts {

@@ -13,11 +13,12 @@ import { contentsOf } from '../artifact/remote/read.ts'
 import { Uploader } from '../artifact/remote/uploader.ts'
 import { ARTIFACTS_FOLDER } from '../base/bucket-dir.ts'
 import { monotonicMs } from '../base/clock.ts'
+import { messageOf } from '../base/errors.ts'
 import type { Notice } from '../journal/notices.ts'
 import { mapParallel } from '../s3/parallel.ts'
 import { KEY_POLL_MS, REQUESTS_AT_ONCE } from './limits.ts'
 import { indexOf, withRegistry } from './registry.ts'
-import type { RunStore } from './store.ts'
+import { isLasting, type RunStore } from './store.ts'
 
 /** What the index should reflect. */
 export interface RunFacts {
@@ -40,8 +41,11 @@ export class Reservations {
   readonly notices: Notice[] = []
   /** The ID of the run, or the directory of a guest. */
   readonly owner: string
+  /** Grows while `upload` makes progress. */
+  progress = 0
   readonly #store: RunStore
-  readonly #due = new Set<'uploads' | 'uses' | 'scores'>()
+  readonly #due = new Set<'uploads' | 'uses' | 'scores' | 'files'>()
+  readonly #unsent = new Set<string>()
   /** By `name:3`, the scores that the index has. */
   readonly #scores = new Map<string, string>()
   #task: string | null = null
@@ -66,6 +70,12 @@ export class Reservations {
     this.#due.add(what)
   }
 
+  /** Completes a reserved version that the outbox may never send. */
+  upload(digest: string): void {
+    this.#unsent.add(digest)
+    this.#due.add('files')
+  }
+
   /** The index has got these scores with the version's number. */
   reserved(id: string, scores: object): void {
     this.#scores.set(id, JSON.stringify(scores))
@@ -75,7 +85,7 @@ export class Reservations {
     const [task] = this.#due
     if (task === undefined || this.#task !== null || !this.isBusy) return
     this.#due.delete((this.#task = task))
-    const work = { uploads: this.#settle, uses: this.#lease, scores: this.#score }[task]
+    const work = { uploads: this.#settle, uses: this.#lease, scores: this.#score, files: this.#send }[task]
     void work
       .call(this, facts())
       .catch(() => {
@@ -108,11 +118,24 @@ export class Reservations {
         return now
       })
       if (isPending && (lost || one.job !== job) && !(lost && one.lost)) this.#announce(idOf(one), !lost)
-      if (where === 'bucket' || (where === 'here' && !isQueued(digest)))
-        await completeVersion(new Uploader(remote, store.parent), digest)
+      // The outbox does not come back to a version that it has found lost.
+      if (where === 'bucket' || (where === 'here' && (one.lost || !isQueued(digest)))) this.upload(digest)
     }
     const removed = index.removed.filter(({ lostBy }) => lostBy === this.owner)
     onLost([...removed, ...own(index).filter(({ lost }) => lost)].map(idOf))
+  }
+
+  async #send(): Promise<void> {
+    const uploader = new Uploader(this.#store.below(ARTIFACTS_FOLDER), this.#store.parent)
+    uploader.onAdvance = () => void this.progress++
+    for (const digest of this.#unsent) {
+      await this.#store.guard(completeVersion(uploader, digest)).catch((error: unknown) => {
+        if (!isLasting(error)) throw error
+        const line = `an artifact version stays pending: ${messageOf(error)}. Run rankzero sync to try again`
+        this.notices.push({ id: `bucket:${digest}`, line })
+      })
+      this.#unsent.delete(digest)
+    }
   }
 
   #announce(id: string, isAdopted: boolean): void {
