@@ -231,11 +231,12 @@ export class Versions implements Part {
       this.#guarded(`cannot commit the version of ${due.name}`, () => {
         const metrics = this.#metrics.initial(due)
         const version = this.#commit(due, metrics, isLast)
-        this.#tryAt.set(what, version === null ? now + ARTIFACT_RETRY_MS : Infinity)
+        this.#tryAt.set(what, now + ARTIFACT_RETRY_MS)
         if (version === null) return
-        held.delete(due.name)
         if (this.#bucket === null) this.#note('version', version)
         else this.#bucket.reserve(version, metrics, this.#isOfThisJob(due))
+        this.#tryAt.set(what, Infinity)
+        held.delete(due.name)
       })
       if (!isLast || this.#fault === '') continue
       for (const { part: { of, seq, host } } of due.parts) {

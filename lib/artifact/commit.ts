@@ -26,9 +26,11 @@ export function commitVersion(
 ): Version {
   const said = { ...version, files, content: digestOfFiles(files) }
   const { run, name, step, content } = said
-  const [replayed] = call === undefined ? [] : file.all(`SELECT of, missing FROM commits
+  const [replayed] = call === undefined ? [] : file.all(`SELECT of, missing, removed FROM commits
     JOIN versions ON versions.id = of WHERE commits.run = ? AND commits.name = ? AND commits.step IS ?
     AND commits.content = ? AND commits.at = ?`, run, name, step, content, call.at)
+    // The first commit may have reused a version that the bucket had removed.
+    .filter(({ removed }) => removed === null || !(call.isNewest && file.isMirror))
   const isNew = call !== undefined && replayed === undefined
   // In a bucket, times order the versions and the moves of aliases.
   if (call?.isNewest && file.isMirror) said.at = Math.max(said.at, newestTime(file, name) + 1)

@@ -40,6 +40,7 @@ export function mirrorIndex(file: RegistryFile, index: RemoteIndex, fresh: reado
   for (const entry of index.pending ?? []) {
     const [row, version] = [rows.get(hexOf(entry.manifest)), versions.get(hexOf(entry.manifest))]
     if (row?.['content'] === '' && version !== undefined) fill(file, Number(row['id']), version, entry)
+    else if (row?.['content'] && row['removed'] !== null) update(file, row, entry, ids)
   }
   for (const removal of index.removed) {
     const row = rows.get(removal.digest)

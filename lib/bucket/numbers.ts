@@ -1,18 +1,23 @@
 /** Gets the numbers of a run's versions from its bucket. The ledger gets only numbered versions. */
 import { digestReference, LATEST } from '../artifact/core-names.ts'
-import { lookupOf } from '../artifact/remote/core-index.ts'
+import { lookupOf, type Entry } from '../artifact/remote/core-index.ts'
+import { offersOf, reserveVersions } from '../artifact/remote/push.ts'
+import { Uploader } from '../artifact/remote/uploader.ts'
+import { ARTIFACTS_FOLDER } from '../base/bucket-dir.ts'
 import { monotonicMs, sleep } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import type { CommittedVersion } from '../record/artifact.ts'
 import type { ArtifactsStatus } from '../record/run-status.ts'
 import { KEY_POLL_MS, NUMBER_MS } from './limits.ts'
-import { fetchRegistry, numberVersions } from './registry.ts'
+import { fetchRegistry, numberVersions, withRegistry } from './registry.ts'
 import { Reservations } from './reservations.ts'
 import type { RunStore } from './store.ts'
 
 interface Waiting {
   version: CommittedVersion & { digest: string }
   job: number
+  /** A complete version of this job, as it was at its commit. */
+  offer: Entry | undefined
   since: number
   done: (numbered: CommittedVersion) => void
 }
@@ -71,11 +76,32 @@ export class Numbers {
   add(version: Waiting['version'], job: number, done: Waiting['done']): void {
     const refresh = this.#refreshes.get(version.name)
     const since = monotonicMs() - (refresh?.isDone === false ? KEY_POLL_MS : 0)
-    if (this.#waiting.push({ version, job, since, done }) === 1) void this.#work()
+    const offer = job >= 0 && version.missing.length === 0 ? this.#offerOf(version) : undefined
+    if (this.#waiting.push({ version, job, offer, since, done }) === 1) void this.#work()
   }
 
   close(): void {
     this.#waiting = []
+  }
+
+  #offerOf({ name, digest }: Waiting['version']): Entry | undefined {
+    return withRegistry(this.#store.parent, (registry) =>
+      offersOf(registry, [registry.find(digestReference(name, digest)) ?? []].flat()),
+    )[0]
+  }
+
+  /**
+   * Gives the index what a version has lost since its commit. A call may have reused a version that gc has
+   * removed. A later call may have taken its aliases, which it needs if that one is never uploaded.
+   */
+  async #restore({ version, job, offer }: Waiting): Promise<void> {
+    const [store, now] = [this.#store, offer && this.#offerOf(version)]
+    if (!offer || (now && offer.aliases.every(([alias]) => new Map(now.aliases).has(alias)))) return
+    const uploader = new Uploader(store.below(ARTIFACTS_FOLDER), store.parent)
+    const { owner } = this.reservations
+    const index = await store.guard(reserveVersions(uploader, [{ ...offer, owner, job }], true))
+    withRegistry(store.parent, (registry) => registry.mirror(index))
+    if (!now) this.reservations.upload(version.digest)
   }
 
   async #work(): Promise<void> {
@@ -87,6 +113,7 @@ export class Numbers {
           owner: this.reservations.owner,
         }))
         const ids = await numberVersions(this.#store, asked)
+        for (const one of this.#waiting.slice(0, asked.length)) await this.#restore(one)
         for (const { version, done } of this.#waiting.splice(0, asked.length)) {
           // It is unknown if more shards have replaced its manifest.
           const id = ids.get(version.digest)

@@ -231,6 +231,15 @@ export function reserveNumber(index: RemoteIndex, offer: Reservation): number {
   return version
 }
 
+/** Reserves a version that gc has removed, under its old number. */
+export function restoreRemoved(index: RemoteIndex, offer: Reservation): void {
+  const digest = hexOf(offer.manifest)
+  const removal = index.removed.find((one) => one.digest === digest)
+  if (removal === undefined || idsOf(index).has(digest)) return
+  index.removed = index.removed.filter((one) => one.digest !== digest)
+  index.pending = [...index.pending ?? [], { ...offer, version: removal.version }]
+}
+
 /** Leaves out what gc has removed from the bucket, unless an alias has been moved to it since. */
 export function withoutRemoved({ entries, removed }: RemoteIndex, offered: readonly Entry[]): Entry[] {
   const gone = new Set(removed.map(({ digest }) => digest))

@@ -5,7 +5,7 @@ import { parseManifest, typed, type Descriptor } from '../core-manifest.ts'
 import { blobOf } from '../manifests.ts'
 import type { Registry, Version } from '../registry.ts'
 import {
-  addEntries, hexOf, reserveNumber, type Entry, type RemoteIndex, type Reservation,
+  addEntries, hexOf, reserveNumber, restoreRemoved, type Entry, type RemoteIndex, type Reservation,
 } from './core-index.ts'
 import { contentsOf } from './read.ts'
 import type { RemoteStore } from './store.ts'
@@ -67,11 +67,12 @@ async function blobsOf(
 
 /** Uploads only the manifests. Resolves to the index, which then has a number for each version. */
 export async function reserveVersions(
-  uploader: Uploader, offers: readonly Reservation[],
+  uploader: Uploader, offers: readonly Reservation[], mayRestore = false,
 ): Promise<RemoteIndex> {
   const { files, manifests } = await blobsOf(uploader.parent, offers)
   for (const { config } of offers) manifests.set(config, files.get(config) ?? 0)
   return uploader.publish(() => uploader.send(manifests), (index) => {
+    if (mayRestore) for (const offer of offers) restoreRemoved(index, offer)
     for (const offer of offers) reserveNumber(index, offer)
     return index
   })
