@@ -125,8 +125,15 @@ export class World {
 
   start(machine: Machine, rank: number, more: Partial<Origin> = {}): Process {
     const [desk, { name, skewMs }] = [this.#desk, machine]
-    const follows = this.#jobs > 0 && { follows: { jobs: this.#jobs, processes: desk.state.roster.list.length } }
-    const trainer = new Trainer(rank, 2, Date.now() + skewMs, { node: name, bootId: name, ...follows, ...more })
+    const follows = this.#jobs > 0 && {
+      follows: { jobs: this.#jobs, processes: desk.state.roster.list.length },
+    }
+    const trainer = new Trainer(rank, 2, Date.now() + skewMs, {
+      node: name,
+      bootId: name,
+      ...follows,
+      ...more,
+    })
     const [{ instance, origin }, journal] = [trainer, join(this.#root, `${trainer.instance}.journal`)]
     writeFileSync(journal, '')
     this.#feeds.set(instance, { instance, origin, reader: { path: journal } } as Feed)
@@ -186,7 +193,12 @@ export class World {
     const file = keep(machine.parent, Buffer.from(text))
     const path = more.sharded ? `shard-${trainer.origin.rank}` : 'weights'
     const list = Buffer.from(JSON.stringify([{ path, ...file }]))
-    const part = { of: trainer.instance, seq: trainer.seq, host: machine.name, list: keep(machine.parent, list) }
+    const part = {
+      of: trainer.instance,
+      seq: trainer.seq,
+      host: machine.name,
+      list: keep(machine.parent, list),
+    }
     this.#after(storeMs, () => this.#desk.note('part', part))
     if (this.#bucket && machine !== this.ranks[0].machine) {
       this.#after(storeMs + sendMs, () => {
@@ -203,8 +215,17 @@ export class World {
   /** `run.use()`. Resolves to the contents of the files, joined by `+`, or to null for "no such version". */
   async use({ machine, trainer, journal }: Process, reference: string): Promise<string | null> {
     const { parent } = machine
-    const wanted = { is: 'version', parent, reference, project: PROJECT, holder: 0, use: { journal } } as const
-    const exact = await (this.#bucket ? fetchVersion(this.store(machine), wanted) : askHead(journal, reference))
+    const wanted = {
+      is: 'version',
+      parent,
+      reference,
+      project: PROJECT,
+      holder: 0,
+      use: { journal },
+    } as const
+    const exact = await (this.#bucket
+      ? fetchVersion(this.store(machine), wanted)
+      : askHead(journal, reference))
     return withRegistry(parent, (registry) => {
       const found = exact ? registry.find(exact, PROJECT) : null
       if (found === null) return null
@@ -219,7 +240,12 @@ export class World {
     const options = { rules: [parseRule('*: last 1')], graceMs: 0, who: 'test' }
     const remote = { ...options, assetsOf: [], isDry: false, runs: new Map([[RUN, true]]) }
     if (this.#bucket) await collectRemote(this.store().below(ARTIFACTS_FOLDER), remote).catch(inOutage)
-    else withRegistry(this.ranks[0].machine.parent, (registry) => registry.gc({ ...options, lives: () => true, assets: new Set() }), true)
+    else
+      withRegistry(
+        this.ranks[0].machine.parent,
+        (registry) => registry.gc({ ...options, lives: () => true, assets: new Set() }),
+        true,
+      )
   }
 
   /** Lets time pass until the promise settles. */

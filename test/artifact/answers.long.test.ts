@@ -1,9 +1,11 @@
 /** A job gets the checkpoint that it asked for: `wait()` and `use()` on two nodes, under faults. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { ANSWER_SILENCE_MS } from '../../lib/artifact/limits.ts'
 import { present } from '../../lib/base/assert.ts'
 import { sleep } from '../../lib/base/clock.ts'
 import { indexOf } from '../../lib/bucket/registry.ts'
 import { completeUploads } from '../../lib/bucket/reservations.ts'
+import { AnswerFile } from '../../lib/journal/answers.ts'
 import type { Artifact } from '../../lib/logger/types.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { randomOf } from '../agent/sim-head.ts'
@@ -14,9 +16,12 @@ import { sized } from '../setup/tier.ts'
 import { World, type Process, type Save } from './answers-kit.ts'
 
 // No progress lines on stderr.
-vi.mock('../../lib/base/limits.ts', async (real) => ({ ...(await real<object>()), UPLOAD_SHOWN_MS: Infinity }))
+vi.mock('../../lib/base/limits.ts', async (real) => ({
+  ...(await real<object>()),
+  UPLOAD_SHOWN_MS: Infinity,
+}))
 
-const SEEDS = Array.from({ length: sized({ long: 6, full: 60 }) }, (_, i) => i + 1)
+const SEEDS = Array.from({ length: sized({ long: 12, full: 50 }) }, (_, i) => i + 1)
 const SKEWS = [0, -7_200_000, 7_200_000]
 
 const twice = <T>(value: T): T[] => [value, value]
@@ -36,13 +41,22 @@ const saveShards = (world: World, text: string, options: Save): Artifact[] =>
 
 /** One save by rank 0, by both ranks, by a pool worker or by a child process. */
 function randomSave(world: World, any: <T>(...from: T[]) => T, unique: string) {
-  const [by, text, rank] = [any('rank', 'shards', 'pool', 'child'), any('x', 'y', unique), any(...world.ranks)]
+  const [by, text, rank] = [
+    any('rank', 'shards', 'pool', 'child'),
+    any('x', 'y', unique),
+    any(...world.ranks),
+  ]
   // Ranks match their calls by step, so only those that mean one version may share a step.
   const step = any(1, 2) + (by === 'shards' ? 10 : by === 'child' && rank === world.ranks[1] ? 20 : 0)
   const options = { step, aliases: any([], ['best']), storeMs: any(0, 0, 2000), sendMs: any(0, 0, 2000) }
-  if (by === 'shards') return { ...options, by, text: `${text}0+${text}1`, handles: saveShards(world, text, options) }
+  if (by === 'shards')
+    return { ...options, by, text: `${text}0+${text}1`, handles: saveShards(world, text, options) }
   const caller: Process =
-    by === 'rank' ? world.ranks[0] : by === 'pool' ? world.start(rank.machine, 0, { pool: true }) : world.child(rank)
+    by === 'rank'
+      ? world.ranks[0]
+      : by === 'pool'
+        ? world.start(rank.machine, 0, { pool: true })
+        : world.child(rank)
   return { ...options, by, text, handles: [world.save(caller, text, options)] }
 }
 
@@ -80,7 +94,8 @@ describe.each(['directory', 'bucket'] as const)('in a %s', (place) => {
         const version = await versionOf(world, any(...handles))
         history.push(version)
         // A version that was used is safe from gc, so some are not.
-        if (any(true, true, false)) expect(await world.useOnBoth(version), history.join('\n')).toEqual(twice(text))
+        if (any(true, true, false))
+          expect(await world.useOnBoth(version), history.join('\n')).toEqual(twice(text))
         // The same files at the same step may be the earlier version, which keeps its place.
         latest = seen.has(`${step} ${text}`) ? [...latest, text] : [text]
         seen.add(`${step} ${text}`)
@@ -102,8 +117,11 @@ describe.each(['directory', 'bucket'] as const)('in a %s', (place) => {
 
   it('child processes of one rank get their own versions', async () => {
     const world = new World(place)
-    const calls = ['a', 'b', 'c'].map((text) => [text, world.save(world.child(world.ranks[0]), text)] as const)
-    for (const [text, call] of calls) expect(await world.useOnBoth(await versionOf(world, call))).toEqual(twice(text))
+    const calls = ['a', 'b', 'c'].map(
+      (text) => [text, world.save(world.child(world.ranks[0]), text)] as const,
+    )
+    for (const [text, call] of calls)
+      expect(await world.useOnBoth(await versionOf(world, call))).toEqual(twice(text))
   })
 
   it("a rank's failed sharded call does not block the others", async () => {
@@ -114,17 +132,20 @@ describe.each(['directory', 'bucket'] as const)('in a %s', (place) => {
     expect(world.warnings).toEqual([expect.stringContaining('ranks 1 have not logged their shards')])
   })
 
-  it.each([0, 3000])('a save that repeats an interrupted one is the latest, %i ms after the kill', async (ms) => {
-    const world = new World(place)
-    world.save(world.ranks[0], 'interrupted', { step: 2, sharded: true })
-    await world.pass(1000)
-    world.endProcesses()
-    if (ms > 0) await world.pass(ms)
-    world.resume(world.ranks[0].machine)
-    const calls = [...saveShards(world, 'a', { step: 1 }), ...saveShards(world, 'b', { step: 2 })]
-    for (const call of calls) await versionOf(world, call)
-    expect(await world.useOnBoth('ckpt:latest')).toEqual(twice('b0+b1'))
-  })
+  it.each([0, 3000])(
+    'a save that repeats an interrupted one is the latest, %i ms after the kill',
+    async (ms) => {
+      const world = new World(place)
+      world.save(world.ranks[0], 'interrupted', { step: 2, sharded: true })
+      await world.pass(1000)
+      world.endProcesses()
+      if (ms > 0) await world.pass(ms)
+      world.resume(world.ranks[0].machine)
+      const calls = [...saveShards(world, 'a', { step: 1 }), ...saveShards(world, 'b', { step: 2 })]
+      for (const call of calls) await versionOf(world, call)
+      expect(await world.useOnBoth('ckpt:latest')).toEqual(twice('b0+b1'))
+    },
+  )
 
   it("gc keeps a live run's input", async () => {
     const world = new World(place)
@@ -149,22 +170,26 @@ describe('an unfinished upload', () => {
     return { world, machine }
   }
 
-  it.each([false, true])('is adopted by a job on its machine (after a sync elsewhere: %s)', async (isSynced) => {
-    const { world, machine } = await interrupted()
-    if (isSynced) {
-      world.syncElsewhere()
-      await world.pass(3000)
-    }
-    world.resume(machine)
-    expect(await world.useOnBoth('ckpt:latest')).toEqual(twice('new'))
-    expect(world.notices).toEqual([expect.stringContaining('ckpt:2, so this one completes it')])
-    expect(world.lost).toEqual([])
-  })
+  it.each([false, true])(
+    'is adopted by a job on its machine (after a sync elsewhere: %s)',
+    async (isSynced) => {
+      const { world, machine } = await interrupted()
+      if (isSynced) {
+        world.syncElsewhere()
+        await world.pass(3000)
+      }
+      world.resume(machine)
+      expect(await world.useOnBoth('ckpt:latest')).toEqual(twice('new'))
+      expect(world.notices).toEqual([expect.stringContaining('ckpt:2, so this one completes it')])
+      expect(world.lost).toEqual([])
+    },
+  )
 
   it('is abandoned by a job with another head node, and can be completed from its machine', async () => {
     const { world, machine } = await interrupted()
     world.resume(world.machine(), machine)
-    for (const alias of ['latest', 'best']) expect(await world.useOnBoth(`ckpt:${alias}`)).toEqual(twice('old'))
+    for (const alias of ['latest', 'best'])
+      expect(await world.useOnBoth(`ckpt:${alias}`)).toEqual(twice('old'))
     expect(world.notices).toEqual([expect.stringContaining('ckpt:2 was not finished, so it is lost')])
     expect(world.lost).toEqual(['ckpt:2'])
     await expect(world.until(world.use(world.ranks[0], 'ckpt:2'))).rejects.toThrow('not completely uploaded')
@@ -192,8 +217,24 @@ describe('an unfinished upload', () => {
     await versionOf(world, world.save(world.ranks[1], 'new', { step: 2 }))
     world.endProcesses()
     const rank = world.start(world.ranks[0].machine, 0)
-    const uses = Array.from({ length: 40 }, () => world.use(rank, 'ckpt:latest'))
-    expect(new Set(await world.until(Promise.all(uses)))).toEqual(new Set(['old']))
+    expect(await world.until(world.use(rank, 'ckpt:latest'))).toBe('old')
+
+    const file = new AnswerFile(rank.journal)
+    onTestFinished(() => file.close())
+    const answers = Array.from({ length: 200 }, () => file.ask('ckpt:latest', undefined))
+    await world.pass(ANSWER_SILENCE_MS)
+    expect(answers.filter((answer) => answer() === undefined)).toHaveLength(0)
+  })
+
+  it('leaves its alias to a version of the same outage', async () => {
+    const world = new World('bucket')
+    world.outageUntil = Date.now() + 5000
+    world.ranks[1].machine.isUploading = false
+    for (const [step, rank] of world.ranks.entries())
+      world.save(rank, `text ${step}`, { step, aliases: ['best'] })
+    await world.pass(10_000)
+    world.resume()
+    expect(await world.useOnBoth('ckpt:best')).toEqual(twice('text 0'))
   })
 })
 
@@ -225,15 +266,18 @@ it('an alias comes back to a version after another machine has moved it', async 
   expect(await world.useOnBoth('ckpt:best')).toEqual(twice('a'))
 })
 
-it.each([false, true])('files that gc has removed are saved again in an outage (resumed: %s)', async (isResumed) => {
-  const world = new World('bucket')
-  await saved(world, 'a')
-  await saved(world, 'b', { step: 2 })
-  await world.until(world.gc())
-  if (isResumed) world.resume(world.ranks[0].machine)
-  world.outageUntil = Date.now() + 5000
-  expect(await world.useOnBoth(await saved(world, 'a'))).toEqual(twice('a'))
-})
+it.each([false, true])(
+  'files that gc has removed are saved again in an outage (resumed: %s)',
+  async (isResumed) => {
+    const world = new World('bucket')
+    await saved(world, 'a')
+    await saved(world, 'b', { step: 2 })
+    await world.until(world.gc())
+    if (isResumed) world.resume(world.ranks[0].machine)
+    world.outageUntil = Date.now() + 5000
+    expect(await world.useOnBoth(await saved(world, 'a'))).toEqual(twice('a'))
+  },
+)
 
 it('in an outage, wait() returns a digest that works at once on its node, and later on others', async () => {
   const world = new World('bucket')
