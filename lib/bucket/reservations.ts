@@ -85,9 +85,13 @@ export class Reservations {
     const [task] = this.#due
     if (task === undefined || this.#task !== null || !this.isBusy) return
     this.#due.delete((this.#task = task))
-    const work = { uploads: this.#settle, uses: this.#lease, scores: this.#score, files: this.#send }[task]
-    void work
-      .call(this, facts())
+    const work = {
+      uploads: () => this.#settle(facts()),
+      uses: () => this.#lease(facts()),
+      scores: () => this.#score(facts()),
+      files: () => this.#send(),
+    }
+    void work[task]()
       .catch(() => {
         // The run's own commits report an outage.
         this.#due.add(task)
@@ -127,7 +131,7 @@ export class Reservations {
 
   async #send(): Promise<void> {
     const uploader = new Uploader(this.#store.below(ARTIFACTS_FOLDER), this.#store.parent)
-    uploader.onAdvance = () => void this.progress++
+    uploader.onAdvance = () => void (this.progress += 1)
     for (const digest of this.#unsent) {
       await this.#store.guard(completeVersion(uploader, digest)).catch((error: unknown) => {
         if (!isLasting(error)) throw error

@@ -136,7 +136,7 @@ export class World {
     })
     const [{ instance, origin }, journal] = [trainer, join(this.#root, `${trainer.instance}.journal`)]
     writeFileSync(journal, '')
-    this.#feeds.set(instance, { instance, origin, reader: { path: journal } } as Feed)
+    this.#feeds.set(instance, { instance, origin, reader: { path: journal } } as unknown as Feed)
     desk.commit(desk.state.join(origin, 1, Date.now(), { offset: -skewMs }))
     const started = { machine, trainer, journal, calls: [] }
     this.#processes.push(started)
@@ -294,7 +294,7 @@ export class World {
     }
     const [store, committer] = [this.store(machine, isKilled), new Committer(ledger, apply, fail, fail)]
     const uploader = this.#bucket && ({ store, numbers: new Numbers(store, RUN) } as Keeper)
-    const session = { last: { project: PROJECT, key: 'k' } } as Session
+    const session = { last: { project: PROJECT, key: 'k' } } as unknown as Session
     const run = { run: RUN, dir: join(machine.parent, RUN), state, committer, session, uploader, isSync }
     const uploaded = (): number => this.#uploaded
     const versions = new Versions({ ...run, uploaded, clock: Date.now, report: fail, endMs: 0 })

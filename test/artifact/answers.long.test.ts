@@ -72,7 +72,7 @@ describe.each(['directory', 'bucket'] as const)('in a %s', (place) => {
     }
     const [history, seen] = [[] as string[], new Set<string>()]
     const disturb = async (): Promise<void> => {
-      const fault = any('none', 'none', 'outage', 'kill') as keyof typeof faults
+      const fault = any<keyof typeof faults>('none', 'none', 'outage', 'kill')
       history.push(fault)
       faults[fault]()
       await world.pass(any(0, 1000))
