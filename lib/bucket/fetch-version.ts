@@ -131,7 +131,10 @@ class VersionFetch {
       if (wanted.use?.journal) index = await indexOf(store)
       // Any upload of that name may then be the job's own.
       const mayCount = (one: Reservation): boolean => isUploading(one) && wanted.reference.includes(one.name)
-      if (isUnsure && index.pending?.some(mayCount)) return null
+      const hasUnnumbered = [...(this.#answers?.answers.values() ?? [])].some((one) =>
+        digestIn(one.version ?? ''),
+      )
+      if (isUnsure && (hasUnnumbered || index.pending?.some(mayCount))) return null
       this.#target = resolve(index, wanted, this.#job?.owner)
       // In an outage, `wait()` returns a digest that only the aggregator can bring to the index.
       if (isUnsure && this.#target === null && digestIn(wanted.reference) !== undefined) return null
