@@ -11,7 +11,7 @@
 import type { Storer } from '../artifact/storer.ts'
 import { ARTIFACT_SILENCE_MS } from '../artifact/limits.ts'
 import type { Courier } from './files/courier.ts'
-import { ARTIFACT_LATER_MS } from './limits.ts'
+import { ARTIFACT_LATER_MS, EXITED_CHILDREN_MS } from './limits.ts'
 import { isContent, saidOf, versionKeyOf, type ArtifactPart, type ArtifactSaid } from '../record/artifact.ts'
 import { contentOfAsset, type InstanceId } from '../record/index.ts'
 import type { Welcome } from '../wire/index.ts'
@@ -35,6 +35,7 @@ export class Artifacts {
   /** Of each instance: what is not stored yet, or not told yet. */
   readonly #open = new Map<InstanceId, number>()
   #parts: ArtifactPart[] = []
+  #releasedAt = Infinity
   /** Whose parts were told, and may not have been heard yet. */
   #told: InstanceId[] = []
 
@@ -65,10 +66,18 @@ export class Artifacts {
     return this.#open.size > 0
   }
 
-  /** What is to be told now. */
-  tick(): ArtifactPart[] {
-    const parts = this.#parts
-    this.#parts = []
+  /**
+   * What is to be told now. Child processes are announced one after another, so the parts of a live parent
+   * wait for those that have exited, whose calls were earlier.
+   */
+  tick(feeds: readonly Feed[], now: number): ArtifactPart[] {
+    const isHeld = ({ of }: ArtifactPart): boolean =>
+      feeds.some(({ origin, dead }) => dead && origin.shared === true && origin.parent === of)
+      && feeds.some(({ instance, dead, departure }) => instance === of && !dead && departure === null)
+    const held = new Set(now - this.#releasedAt < EXITED_CHILDREN_MS ? this.#parts.filter(isHeld) : [])
+    if (held.size === 0) this.#releasedAt = now
+    const parts = this.#parts.filter((part) => !held.has(part))
+    this.#parts = [...held]
     for (const { of } of parts) this.#told.push(of)
     return parts
   }

@@ -152,3 +152,5 @@ export const FILE_RESEND_MS = 2000
 export const [UPLOADS_AT_ONCE, FILE_NAMES_SHOWN] = [192, 5]
 /** A node warns after this long (ms) without its head: longer than a failover takes. */
 export const HEAD_WARNING_MS = 30_000
+/** A version waits this long (ms) for the records of child processes that have exited before its call. */
+export const EXITED_CHILDREN_MS = 10_000

@@ -456,7 +456,8 @@ export class Shift {
     if (owned.length > 0 && this.#system.isNamed(now)) {
       const told = this.#provenance.tick(now)
       if (told !== null) this.#begun(this.#system.say('facts', told, now))
-      for (const part of this.#artifacts.tick()) this.#begun(this.#system.say('artifact', { part }, now))
+      const parts = this.#artifacts.tick(owned, now)
+      for (const part of parts) this.#begun(this.#system.say('artifact', { part }, now))
     }
     if (owned.length > 0) this.#begun(this.#system.tick(owned, now))
     this.#artifacts.settle(this.#feeds, this.#system.isHeard, now)

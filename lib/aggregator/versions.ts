@@ -31,7 +31,7 @@ import type { Answer, Question } from '../record/answers.ts'
 import { isUri, type ArtifactPart, type CommittedVersion, type PartFile } from '../record/artifact.ts'
 import { cliOf } from '../daemon/spawn.ts'
 import type { Session } from '../session/index.ts'
-import type { DueVersion, Piece } from '../state/metadata/artifacts.ts'
+import { wasCalledBefore, type DueVersion, type Piece } from '../state/metadata/artifacts.ts'
 import type { Notes } from '../state/types.ts'
 import { BucketVersions, type BucketVersionsOptions } from './bucket-versions.ts'
 import type { Part } from './part.ts'
@@ -57,6 +57,8 @@ export class Versions implements Part {
   readonly #bucket: BucketVersions | null
   /** Since when each call has been waiting for its files to be stored, and to arrive here. */
   readonly #unstoredSince = new WeakMap<Piece, number>()
+  /** By name, the first call of the newest version. */
+  readonly #newest = new Map<string, Piece>()
   /** Set when a stored part turned out to be unusable, which makes its version due again. */
   #hasRejected = false
   #registry: Registry | null = null
@@ -299,8 +301,11 @@ export class Versions implements Part {
     if (away.length === 0 && this.#reject(due, errors)) return null
     const missing = [...new Set([...due.missing, ...away, ...errors.keys()])].sort((a, b) => a - b)
     this.#registry ??= openRegistry(this.#parent)
-    const isNewest = this.#isOfThisJob(due)
-    const skew = uploader && isNewest ? last.member.clock.offset + uploader.store.now() - wallMs() : 0
+    const isOwn = this.#isOfThisJob(due)
+    const isNewest = isOwn && !wasCalledBefore(last, this.#newest.get(name) ?? last)
+    const first = state.artifacts.callsOf(key).reduce((a, b) => wasCalledBefore(b, a) ? b : a, last)
+    if (isNewest) this.#newest.set(name, first)
+    const skew = uploader && isOwn ? last.member.clock.offset + uploader.store.now() - wallMs() : 0
     const version = this.#registry.commit({
       name, type, step, run, project, key: experiment, metrics, metadata, aliases,
       missing, used: [...state.artifacts.used], at: at + Math.round(skew), files: given,

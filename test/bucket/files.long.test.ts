@@ -58,6 +58,22 @@ it.concurrent('uploads the newest version first, and goes on after SIGTERM', asy
   expect(await next.ok('artifacts', 'get', 'net:latest', '--out', 'net')).toContain('8 files')
 })
 
+it.concurrent.for(['a bucket', 'a directory'])(
+  'orders the saves of forked children in %s',
+  async (where, context) => {
+    const machine = await siteOf(context).machine(where === 'a bucket' ? {} : { RANKZERO_DIR: 'runs' })
+    const lines = [
+      'import multiprocessing',
+      'def save(step): return run.artifact("net", b"%d" % step, step=step, aliases=["best"])',
+      'for step in range(3):',
+      '    child = multiprocessing.get_context("fork").Process(target=save, args=(step,))',
+      '    child.start(), child.join()',
+      'print(save(3).wait(), read("net:latest"), read("net:best"))',
+    ]
+    expect(await machine.script(lines, null)).toBe('net:4 3 3\n')
+  },
+)
+
 it.concurrent('raises in use() and the drop-ins if it cannot fetch a version', async (context) => {
   const site = siteOf(context)
   await (await site.machine()).script(['run.artifact("net", b"weights")'])

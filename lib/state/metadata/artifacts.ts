@@ -271,8 +271,20 @@ export class Artifacts {
     // A save that repeats an interrupted one comes after the earlier calls of its own attempt.
     if (serial !== undefined && isRestart) this.active.delete(group)
     this.active.add(group)
+    if (serial !== undefined && group.pieces.size === 1) this.precedeLaterCalls(piece)
     this.records.set(idOf(piece.member.instance, piece.seq), group)
     this.addsNothing(group)
+  }
+
+  /** The records of two processes may arrive in either order. */
+  private precedeLaterCalls(piece: Piece): void {
+    for (const group of [...this.active]) {
+      const [first] = group.pieces.values()
+      if (first?.said.name !== piece.said.name || !wasCalledBefore(piece, first)) continue
+      if (group.pieces.get(piece.rank)?.member === piece.member) continue
+      this.active.delete(group)
+      this.active.add(group)
+    }
   }
 
   /** Ranks that say the same files as the first of them, after it was committed. */
@@ -394,6 +406,16 @@ export class Artifacts {
       }]
     })
   }
+}
+
+/** For different processes of one job, as far as their clocks show it. */
+export function wasCalledBefore(a: Piece, b: Piece): boolean {
+  const [first, second] = [a.member, b.member]
+  if (first === second || !isCurrent(a) || !isCurrent(b)) return false
+  const [one, other] = [first.unpack().origin, second.unpack().origin]
+  if (one.meeting !== other.meeting || (first.job ?? second.job) !== (second.job ?? first.job)) return false
+  if (one.bootId === other.bootId && one.node === other.node) return a.time < b.time
+  return a.time + first.clock.offset + first.clock.blur < b.time + second.clock.offset - second.clock.blur
 }
 
 function mayStillSay(role: Role, rank: number): boolean {

@@ -18,7 +18,7 @@ def look_up(run: Run, directory: str, what: str, reference: str) -> Any:
         return ask_json(["--what", what, "--dir", directory, *scope, *caller, "--", as_native(reference)])
     except RankzeroError as error:
         if error.code == "USAGE":
-            raise LookupError(str(error)) from None
+            raise LookupError(str(error).rstrip(".")) from None
         raise
     except OSError as error:
         raise RankzeroError("UNAVAILABLE", "cannot get %s: %s" % (reference, error), "Try again.") from None

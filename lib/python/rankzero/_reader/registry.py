@@ -94,7 +94,7 @@ class Artifacts:
         return self._all("check", "--exit-zero", *of_run, *([] if version is None else ["--", version]))
 
     def lineage(self, version: str) -> Dict[str, Any]:
-        """Returns what a version was `madeFrom` and what it was `usedBy`.
+        """Returns the `version`, what it was `madeFrom` and what it was `usedBy`.
 
         Args:
             version: The version.
