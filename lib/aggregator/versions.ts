@@ -224,10 +224,11 @@ export class Versions implements Part {
     }
     const held = new Set<string>()
     for (const due of this.#options.state.artifacts.due(isLast, holdsBack)) {
-      if (held.has(due.name)) continue
-      const what = attemptId(due)
+      // A note that was pushed in this loop may have been applied, and have closed a later one.
+      if (held.has(due.name) || this.#options.state.artifacts.callsOf(due.key).length === 0) continue
+      const [what, last] = [attemptId(due), this.#lastCallOf(due)]
       const tryAt = this.#tryAt.get(what) ?? -Infinity
-      if (tryAt < Infinity && holdsBack(due.last)) held.add(due.name)
+      if (tryAt < Infinity && holdsBack(last)) held.add(due.name)
       if (isLast ? tryAt === Infinity && this.#bucket !== null : now < tryAt) continue
       if (!isLast && !this.#isCurrent([due])) return
       this.#guarded(`cannot commit the version of ${due.name}`, () => {
@@ -236,7 +237,7 @@ export class Versions implements Part {
         this.#tryAt.set(what, now + ARTIFACT_RETRY_MS)
         if (version === null) return
         if (this.#bucket === null) this.#note('version', version)
-        else this.#bucket.reserve(version, metrics, this.#isOfThisJob(due))
+        else this.#bucket.reserve(version, metrics, this.#isOfThisJob(last))
         this.#tryAt.set(what, Infinity)
         held.delete(due.name)
       })
@@ -247,7 +248,11 @@ export class Versions implements Part {
     }
   }
 
-  #isOfThisJob({ last: { member } }: DueVersion): boolean {
+  #lastCallOf({ key }: DueVersion): Piece {
+    return this.#options.state.artifacts.callsOf(key).reduce((a, b) => b.time > a.time ? b : a)
+  }
+
+  #isOfThisJob({ member }: Piece): boolean {
     const jobs = member.rank?.role.follows?.jobs ?? 0
     return !this.#options.isSync && (member.job ?? jobs) >= jobs
   }
@@ -292,7 +297,8 @@ export class Versions implements Part {
     due: DueVersion, metrics: Record<string, number>, isLast: boolean,
   ): CommittedVersion & { digest: string } | null {
     const { run, session: { last: { project, key: experiment } }, state, uploader } = this.#options
-    const { key, sign, lists, name, type, step, call, repeat, aliases, metadata, at, calls, last } = due
+    const { key, sign, lists, name, type, step, call, repeat, aliases, metadata, at, calls } = due
+    const last = this.#lastCallOf(due)
     const found = due.parts.map(({ rank, part }) =>
       ({ rank, part, files: this.#filesOf(rank, part.list!, part.host) }))
     const away = found.filter(({ files }) => files === null).map(({ rank }) => rank)
@@ -301,7 +307,7 @@ export class Versions implements Part {
     if (away.length === 0 && this.#reject(due, errors)) return null
     const missing = [...new Set([...due.missing, ...away, ...errors.keys()])].sort((a, b) => a - b)
     this.#registry ??= openRegistry(this.#parent)
-    const isOwn = this.#isOfThisJob(due)
+    const isOwn = this.#isOfThisJob(last)
     const isNewest = isOwn && !wasCalledBefore(last, this.#newest.get(name) ?? last)
     const first = state.artifacts.callsOf(key).reduce((a, b) => wasCalledBefore(b, a) ? b : a, last)
     if (isNewest) this.#newest.set(name, first)

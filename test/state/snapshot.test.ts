@@ -38,8 +38,7 @@ function eventfulRun(): Desk {
   for (const { instance: of, seq } of first) {
     desk.note('part', { of, seq, host: 'n0', files: 1, bytes: 1, list: { sha256: 'b'.repeat(64), size: 1 } })
   }
-  const { last: _, ...due } = desk.state.artifacts.due(false)[0]!
-  desk.note('version', { ...due, version: 0, files: 1, bytes: 1 })
+  desk.note('version', { ...desk.state.artifacts.due(false)[0]!, version: 0, files: 1, bytes: 1 })
   desk.note('session', { state: 'ended' })
   const second = launchOf(3, 5000)
   for (const one of second) one.resume(5).train(5, 12, () => ({ loss: Infinity, val: 0.5, tokens: 3 }))

@@ -61,8 +61,6 @@ export interface DueVersion extends Pick<
   missing: number[]
   parts: { rank: number; part: ArtifactPart }[]
   calls: string[]
-  /** The last call. */
-  last: Piece
 }
 
 const idOf = (of: string, seq: number): string => `${of} ${seq}`
@@ -380,9 +378,8 @@ export class Artifacts {
     if (!isLast && missing.some(isAwaited)) return null
     const calls = pieces.filter(({ rank, said: { serial } }) => serial !== undefined && there.has(rank))
       .map(({ member, seq }) => idOf(member.instance, seq))
-    const last = pieces.reduce((a, b) => b.time > a.time ? b : a)
     const { key } = group
-    return { ...describe(pieces), key, sign, missing, parts: whole, calls, last, ...lists && { lists } }
+    return { ...describe(pieces), key, sign, missing, parts: whole, calls, ...lists && { lists } }
   }
 
   private ranksOf(pieces: readonly Piece[]): number[] {
@@ -454,7 +451,7 @@ function hasCurrent({ pieces }: Group): boolean {
   return false
 }
 
-type Described = Omit<DueVersion, 'key' | 'sign' | 'lists' | 'missing' | 'parts' | 'calls' | 'last'>
+type Described = Omit<DueVersion, 'key' | 'sign' | 'lists' | 'missing' | 'parts' | 'calls'>
 
 function describe(pieces: readonly Piece[]): Described {
   const { name, type, step, call, repeat } = pieces[0]!.said
