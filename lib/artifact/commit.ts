@@ -67,6 +67,9 @@ function saidBefore(file: RegistryFile, said: Said, isNew: boolean, calledAt: nu
   // What is removed stays so, and its files may be gone.
   const mayGrow = last !== undefined && last['removed'] === null
     && (said.missing.length > 0 || same !== undefined || !isSuperseded(file, Number(last['of']), calledAt))
+  if (last?.['removed'] === null && !mayGrow && step !== null) {
+    removeIncomplete(file, Number(last['of']), said)
+  }
   const more = mayGrow ? addTo(file, Number(last['of']), said) : null
   if (more !== null) return more
   if (same !== undefined) return Number(same['of'])
@@ -74,6 +77,15 @@ function saidBefore(file: RegistryFile, said: Said, isNew: boolean, calledAt: nu
   const latest = file.number('SELECT id FROM versions WHERE name = ? AND version = ? AND content = ?',
     name, latestOf(file, said.project, name), content)
   return latest !== null && hasIntactManifest(file, latest, said.files) ? latest : null
+}
+
+/** The save that repeats it takes its place, under a new number. */
+function removeIncomplete(file: RegistryFile, id: number, { at, run }: Said): void {
+  const { name, version, digest } = versionById(file, id)
+  noteUnneeded(file, new Reach(file).of(digest).keys(), at, { name, version })
+  file.run('UPDATE versions SET removed = ? WHERE id = ?', at, id)
+  const detail = `sha256:${digest}, incomplete and saved again`
+  tell(file, { at, who: `run ${run}`, what: 'remove', name, version, detail })
 }
 
 /** Storing the files has checked their contents, but not the manifests and the config that list them. */

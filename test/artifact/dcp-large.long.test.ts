@@ -27,6 +27,7 @@ it(`stores each byte once, whoever is killed meanwhile (seed ${SEED})`, async ()
   await place.run(['sync'])
   const versions = versionsOf(place)
   expect(versions.filter(({ state }) => state === 'incomplete')).toEqual([])
+  expect(versions.at(-1)).toMatchObject({ step: 100 * SIZE.steps })
   for (let step = 100; step <= 100 * SIZE.steps; step += 100) {
     const last = versions.findLast((one) => one.step === step)!
     expect([step, storedIn(place, `ckpt:${last.version}`)])
