@@ -12,7 +12,7 @@ import type { Storer } from '../artifact/storer.ts'
 import { wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { markApart, pendingDirs, shmDir, type JournalReader } from '../journal/index.ts'
-import { postNotice } from '../journal/notices.ts'
+import { noticesPath, postNotice } from '../journal/notices.ts'
 import { fileNoticesPath, UploadReport, uploadsPath } from '../journal/uploads.ts'
 import { Courier } from './files/courier.ts'
 import {
@@ -214,14 +214,16 @@ export class Shift {
       ['new', 'greeted'].includes(this.#uplink.core.stateOf(instance)))
   }
 
-  /** The supervisor prints it, or else the next rank that exits. */
+  /** The supervisor prints it, or else a rank: at once, or if it is about files, at its exit. */
   #warn(line: string): void {
     if (this.#warned.has(line) || this.#warned.size >= FILE_NAMES_SHOWN) return
     this.#notes.say(line)
     const order = wallMs() * FILE_NAMES_SHOWN + this.#warned.add(line).size
     try {
-      if (!this.#isSupervised) this.#exits.warnings.push(line)
-      else postNotice(fileNoticesPath(shmDir(this.#options.env), this.#job.id), order, { id: line, line })
+      const [shm, notice] = [shmDir(this.#options.env), { id: line, line }]
+      if (this.#isSupervised) postNotice(fileNoticesPath(shm, this.#job.id), order, notice)
+      else if (line === UNREACHABLE) postNotice(noticesPath(shm, this.#options.meeting), order, notice)
+      else this.#exits.warnings.push(line)
     } catch {
       // Shared memory is full. The log has it.
     }
@@ -324,7 +326,8 @@ export class Shift {
     const isGuest = this.#isPeer && this.#headMeeting !== this.#job.id
     this.#head.look(now, this.#termAt === null ? wanted : [], run, isGuest)
     this.#connectedAt = core.live ? now : Math.max(this.#connectedAt, this.#seeker.replayAt)
-    if (!wanted.some(({ origin }) => origin.guest && !origin.pod)) this.#connectedAt = now
+    const isAway = !this.#arrivals.wasSupervised && Boolean(this.#options.env['RANKZERO_SUPERVISOR'])
+    if (!wanted.some(({ origin }) => (origin.guest || isAway) && !origin.pod)) this.#connectedAt = now
     if (now - this.#connectedAt >= HEAD_WARNING_MS) this.#warn(UNREACHABLE)
   }
 

@@ -1,4 +1,5 @@
 /** The hidden command `rankzero session`: the supervisor of `rankzero run`, driven by `rankzero/launch`. */
+import { closeSync, openSync, writeFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { refuseBucketMount } from '../base/bucket-mounts.ts'
 import { messageOf, RankzeroError } from '../base/errors.ts'
@@ -32,13 +33,20 @@ const OPTIONS = new Map(
   ]),
 )
 
+/** Clients of earlier releases read the replies from stdout, which now has the workers' output. */
+let replies: number | undefined
+let isOpen = false
+
 export async function runSession(): Promise<number> {
-  // A dead launcher takes no reply, but its workers still need their supervisor.
+  if (process.argv[3] !== undefined) replies = uninherited(Number(process.argv[3]))
+  // Ctrl-C is for the workers, also in a disabled session.
+  process.on('SIGINT', () => {})
+  // A dead launcher takes no output, but its workers still need their supervisor.
   process.stdout.removeAllListeners('error').on('error', () => {})
   const input = createInterface(process.stdin)
   const lines = input[Symbol.asyncIterator]()
-  // As from a closed terminal: it cancels a wait for the key, and the run records it.
-  input.on('close', () => process.kill(process.pid, 'SIGHUP'))
+  // As from a closed terminal: it cancels a wait for the key.
+  input.on('close', () => isOpen || process.kill(process.pid, 'SIGHUP'))
   async function* requests(): AsyncGenerator<Request> {
     for (let line = await lines.next(); line.done !== true; line = await lines.next()) {
       yield JSON.parse(line.value) as Request
@@ -54,6 +62,14 @@ export async function runSession(): Promise<number> {
   return 0
 }
 
+/** Node keeps only its lowest descriptors from children. A daemon must not hold the launcher's pipe open. */
+function uninherited(fd: number): number {
+  if (fd === 3) return fd
+  const own = openSync(`/dev/fd/${fd}`, 'w')
+  closeSync(fd)
+  return own
+}
+
 function reply(answer: object): void {
   const line =
     answer instanceof RankzeroError
@@ -66,22 +82,44 @@ function reply(answer: object): void {
           },
         }
       : answer
-  if (!process.stdin.readableEnded) process.stdout.write(`${JSON.stringify(line)}\n`)
+  isOpen = true
+  try {
+    if (replies === undefined) process.stdout.write(`${JSON.stringify(line)}\n`)
+    else writeFileSync(replies, `${JSON.stringify(line)}\n`)
+  } catch {
+    // The launcher is gone.
+  }
 }
 
 async function serve(open: OpenRequest, requests: AsyncIterable<Request>): Promise<SessionResult> {
   const { worldSize, localWorldSize, nodes = 1, nodeRank = 0, ...settings } = open.options
-  const world = sizesOf({ worldSize, localWorldSize }, wholeOption('nodes', nodes, 1))
+  const [world, inherited] = [sizesOf({ worldSize, localWorldSize, nodes }), { ...process.env }]
   const sources = await sourcesOf(settings)
   const options = { ...superviseOptions(open.command, sources.flags, sources), nproc: null }
+  const nproc = superviseOptions(open.command, { ...sources.flags, console: undefined, nproc: 1 }, sources)
   const { part, head } = partOf(nodes, wholeOption('nodeRank', nodeRank, 0, nodes - 1), sources)
   const isGone = (): boolean => process.stdin.readableEnded
-  const launcher: Launcher = { pid: open.pid, nodes, nodeRank, head, world, requests, reply, isGone }
+  const launcher: Launcher = {
+    pid: open.pid,
+    inherited,
+    nproc,
+    nodeRank,
+    head,
+    world,
+    requests,
+    reply,
+    isGone,
+  }
   let job: Supervision = {
     env: disabledEnv(options),
     runDir: null,
     runId: () => 'disabled',
-    status: () => null,
+    result: () => ({ id: 'disabled', status: null }),
+    consoleDir: () => Promise.resolve(null),
+    failures: () => Promise.resolve([]),
+    signals: () => 0,
+    adopt() {},
+    report() {},
     exited() {},
     restarted() {},
     stopped() {},
@@ -96,7 +134,7 @@ async function serve(open: OpenRequest, requests: AsyncIterable<Request>): Promi
       launcher: { part, world, serve: (own) => serveLauncher(launcher, (job = own)) },
     })
   }
-  return { id: job.runId() ?? '', status: job.status() }
+  return job.result()
 }
 
 /** Options take the place of flags, or of variables where a setting has no flag. */
@@ -130,18 +168,18 @@ async function sourcesOf(
 }
 
 function partOf(nodes: number, nodeRank: number, sources: Sources): { part: Part; head: string | null } {
-  if (nodes === 1) return { part: { kind: 'new', wide: false }, head: null }
   const [address, key, ...more] = (['head', 'key', 'project', 'role'] as const).map(
     (name) => findSetting(name, sources).value,
   )
-  if (!address || !key) {
+  const host = address ? (parseHost(address)?.host ?? address) : null
+  if (nodes === 1) return { part: { kind: 'new', wide: host !== null }, head: host }
+  if (!host || !key) {
     throw new RankzeroError(
       'USAGE',
       'the nodes of a job find each other by head and key',
       'pass both on every node',
     )
   }
-  const host = parseHost(address)?.host ?? address
   const declared = { nodes, nodeRank, host, labels: [key, ...more] }
   return { part: declaredPart(declared, process.getuid?.() ?? 0), head: host }
 }

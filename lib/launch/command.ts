@@ -77,6 +77,8 @@ export function workerEnv(env: Env, rank: number, worldSize: number, masterPort:
   const tuple = { RANK: rank, WORLD_SIZE: worldSize, LOCAL_RANK: rank, LOCAL_WORLD_SIZE: worldSize }
   const child: Env = { ...env, MASTER_ADDR: '127.0.0.1', MASTER_PORT: String(masterPort) }
   for (const [name, value] of Object.entries(tuple)) child[name] = child[`RANKZERO_${name}`] = String(value)
+  // If a worker has it, an inner launcher has assigned its rank.
+  child['TORCHELASTIC_RUN_ID'] = undefined
   child['RANKZERO_PARENT_PID'] = String(process.pid)
   return child
 }

@@ -9,7 +9,7 @@
  * most CONSOLE_STALL_MS, then it gets less and is told how much less; a file that cannot be written is told
  * once. The end waits at most CONSOLE_DRAIN_MS for pipes that somebody else keeps open.
  */
-import type { ChildProcess, StdioOptions } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { closeSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { join } from 'node:path'
@@ -98,8 +98,8 @@ export class Console {
     return { ...env, PYTHONUNBUFFERED: env['PYTHONUNBUFFERED'] ?? '1' }
   }
 
-  stdio(rank: number): StdioOptions {
-    return ['inherit', ...this.of(rank).map(({ pipe }) => pipe?.write ?? 'pipe' as const)]
+  outputs(rank: number): (number | 'pipe')[] {
+    return this.of(rank).map(({ pipe }) => pipe?.write ?? 'pipe')
   }
 
   /** Reads what the worker prints. Null: it never started. */

@@ -30,7 +30,9 @@ export function outcomeOf(exits: readonly Exit[]): Outcome {
 }
 
 /** For the session: COMMAND's own exit is that of a trainer with its pid, or of all ranks of a launcher. */
-export function commandExit(exits: readonly Exit[], launcher: string | null): SupervisorEvent {
+export function commandExit(
+  exits: readonly Exit[], launcher: string | null,
+): Extract<SupervisorEvent, { type: 'command-exit' }> {
   const own = exits.find(({ rank, pid }) => rank < 0 && pid !== 0)
   return {
     type: 'command-exit', ...outcomeOf(exits), ...own === undefined ? {} : { pid: own.pid },

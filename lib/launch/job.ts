@@ -15,7 +15,7 @@ import { RUN_NAME_POLL_MS, SRUN_SURE_MS, STOPPED_WAIT_MS, BATCH_ANSWER_MS } from
 import { unusedPath } from '../lock/resume.ts'
 import { OWN_RUN } from '../logger/pod.ts'
 import { isPodSource, peerMeeting } from '../rank/index.ts'
-import type { RunStatus } from '../record/run-status.ts'
+import type { Failure, RunStatus } from '../record/run-status.ts'
 import { wordsWithoutSecrets } from '../record/secrets.ts'
 import { whyStopped } from './core-batch.ts'
 import { Console, consoleDir, type ConsoleMode } from './console.ts'
@@ -37,6 +37,7 @@ import { Peers } from './peers.ts'
 import { plural, say } from '../base/terminal.ts'
 import { reportReplay } from './replay.ts'
 import { Runs } from './runs.ts'
+import type { SessionResult } from './session-types.ts'
 import { isInitProcess, type Heard } from './signals.ts'
 import { Uploads } from './uploads.ts'
 import { Workers } from './workers.ts'
@@ -97,8 +98,17 @@ export interface Supervision {
   env: NodeJS.ProcessEnv
   runDir: string | null
   runId(): string | null
-  /** Of the first run, once the job has finished. */
-  status(): string | null
+  /** Once the job has finished: its first run, or the one that the script has resumed instead. */
+  result(): SessionResult
+  consoleDir(): Promise<string | null>
+  /** Those that the first and the newest run list. */
+  failures(): Promise<Failure[]>
+  /** A second signal then kills these workers. */
+  adopt(workers: Workers): void
+  /** How many signals have told the job to end. */
+  signals(): number
+  /** The job's exit status as the launcher gives it, in place of the workers'. Null: it is unknown. */
+  report(exit: number | null): void
   exited(exit: Exit): void
   restarted(): void
   stopped(signal: NodeJS.Signals): void
@@ -125,6 +135,9 @@ export interface JobPlace {
 /** `<pid>:<start time>:<boot id>`: RANKZERO_SUPERVISOR, and the launch of all below it. */
 export const supervisorMark = (): string => `${process.pid}:${procStart(process.pid)}:${bootId()}`
 
+const resultOf = (id: string, status: RunStatus | null): SessionResult =>
+  ({ id, status: status?.state === 'ended' ? status.status : null })
+
 /** As in _logger/agent.py. */
 const NO_API_KEY = 'withheld-by-rankzero'
 
@@ -146,7 +159,9 @@ export class Job {
   private readonly naming: NodeJS.Timeout
   private workers: Workers | null = null
   private exits: Promise<Exit[]> = Promise.resolve([])
-  private status: string | null = null
+  private result: SessionResult | null = null
+  private reported: { exit: number | null; signal: null; reported: true } | null = null
+  private signals = 0
   private console: Console | null = null
   private signal: string | null = null
   private failedBefore: Exit | null = null
@@ -226,14 +241,16 @@ export class Job {
     begin()
     if (this.options.launcher !== undefined) {
       this.exits = this.options.launcher.serve({
-        env: child, runDir: this.run.dir, runId: () => this.named, status: () => this.status,
+        env: child, runDir: this.run.dir, runId: () => this.named, signals: () => this.signals,
+        result: () => this.result ?? { id: this.named ?? '', status: null }, failures: () => this.failures(),
+        consoleDir: () => this.consoleDir(), adopt: (workers) => { this.workers = workers },
+        report: (exit) => { this.reported = { exit, signal: null, reported: true } },
         exited: (exit) => this.left(exit), restarted: begin, stopped: (signal) => this.ends(signal, wallMs()),
       })
       return
     }
     if (nproc !== null && mode !== 'raw') {
-      const files = await consoleDir(await this.runDir(), this.options.role ?? undefined)
-      this.console = new Console(mode, nproc, files, child['RANKZERO_CAPTURE'] === '1')
+      this.console = new Console(mode, nproc, await this.consoleDir(), child['RANKZERO_CAPTURE'] === '1')
     }
     this.workers = new Workers({
       command, nproc, onFailure, console: this.console,
@@ -273,7 +290,7 @@ export class Job {
       await this.settlePeers()
       await this.reportUntaken(code)
       for (const event of this.loadFailures.take(true)) this.runs.note(event)
-      this.runs.end({ ...commandExit(exits, this.launcher), ...this.podPatience() }, code)
+      this.runs.end({ ...commandExit(exits, this.launcher), ...this.reported, ...this.podPatience() }, code)
       const until = monotonicMs() + this.patienceMs()
       const later = [...this.runs.later.values()].filter(({ isGuest }) => isGuest || this.run.guest)
       const first = this.run.guest ? this.run.meeting : this.peers?.joined && peerMeeting(this.run.meeting)
@@ -291,6 +308,16 @@ export class Job {
       this.runs.close()
     }
     return code
+  }
+
+  private async consoleDir(): Promise<string | null> {
+    return consoleDir(await this.runDir(), this.options.role ?? undefined)
+  }
+
+  private async failures(): Promise<Failure[]> {
+    const runs = [this.named, [...this.runs.later.values()].at(-1)?.run].flatMap((run) => run ?? [])
+    const statuses = runs.map((run) => jsonAside<RunStatus>(statusPath(join(this.options.dir, run))))
+    return (await Promise.all(statuses)).flatMap((status) => status?.failed ?? [])
   }
 
   /** A peer without a head logs to its own run, which must not end before that data has arrived. */
@@ -330,10 +357,10 @@ export class Job {
     const later = [...this.runs.later.values()].filter(({ isGuest }) => !isGuest)
     const meetings = [run.meeting, ...this.runs.later.keys()]
     const status = await awaitEnd((ms) => this.runDir(ms), left(), meetings, run.joined, leftMs)
-    this.status = status?.state === 'ended' ? status.status : null
     const own = later.length > 0 ? [] : exits
     const { lockless = false } = run
     const name = run.run ?? this.named ?? ''
+    this.result = resultOf(name, status)
     const told = { run: name, dir, status, exits: own, signal, failedBefore, lockless, meeting: run.meeting }
     const unused = await isUnused(status) ? status : null
     if (!this.runs.isWithdrawn) this.findings.finish(run.meeting, status)
@@ -346,6 +373,7 @@ export class Job {
       const status = await awaitEnd(async () => this.dirOf(name, one), left(), meetings, false, leftMs)
       // A sweep may end its runs faster than they are stored. After a signal, the time is not ours to extend.
       if (status?.state === 'ended' && signal === null) until = monotonicMs() + this.patienceMs()
+      if (one === later[0] && (unused ?? this.runs.isWithdrawn)) this.result = resultOf(name, status)
       const own = one === later.at(-1) ? exits : []
       this.findings.finish(one.meeting, status)
       const { meeting } = one
@@ -420,6 +448,7 @@ export class Job {
     // After one SIGTERM, the platform sets the deadline.
     if (this.signal !== null || signal !== 'SIGTERM') this.uploads.signaled()
     this.signal ??= signal
+    this.signals++
   }
 
   private left(exit: Exit): void {

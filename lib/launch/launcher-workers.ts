@@ -1,77 +1,191 @@
-/** The workers of a session: the launcher starts them, and tells the supervisor what becomes of them. */
-import { join } from 'node:path'
+/** The workers of a session: the supervisor starts them, or the launcher does and reports their exits. */
+import { delimiter, join } from 'node:path'
 import { monotonicMs, sleep } from '../base/clock.ts'
-import { RankzeroError } from '../base/errors.ts'
+import { messageOf, RankzeroError } from '../base/errors.ts'
 import { isRunning, listProcesses, procFile, procStart } from '../base/platform.ts'
-import { jobRunsPath, readJobLog } from '../journal/job-runs.ts'
-import { freePort, workerEnv } from './command.ts'
-import type { Exit } from './core-outcome.ts'
+import { say } from '../base/terminal.ts'
+import { jobRunsPath, readJobLog, readJobRuns } from '../journal/job-runs.ts'
+import type { JobRun } from '../rank/index.ts'
+import { freePort, pythonDir, takerDir, workerEnv } from './command.ts'
+import { isFailure, type Exit } from './core-outcome.ts'
 import { wholeOption } from './declared.ts'
-import type { Supervision } from './job.ts'
+import type { SuperviseOptions, Supervision } from './job.ts'
 import { HEAD_SESSION_MS, RUN_NAME_POLL_MS } from './limits.ts'
-import type { Attempt, ProcessExit, Request, World } from './session-types.ts'
+import { rankEnv } from './session-env.ts'
+import { SessionLaunch } from './session-launch.ts'
+import type { Attempt, ProcessExit, Request, RunRequest, RunResult, World } from './session-types.ts'
 
 /** PyTorch's default. */
 const MASTER_PORT = 29_500
 
 export interface Launcher {
   pid: number
-  nodes: number
+  /** Its environment. */
+  inherited: NodeJS.ProcessEnv
+  /** What `rankzero run --nproc` would do with the session's settings. */
+  nproc: Pick<SuperviseOptions, 'console' | 'onFailure' | 'env'>
   nodeRank: number
-  /** Host of node 0, if there are several. */
+  /** Host of node 0, if workers may be on other hosts. */
   head: string | null
   world: Sizes
   /** They end early if the launcher dies. */
   requests: AsyncIterable<Request>
   isGone(): boolean
-  reply(answer: Attempt | RankzeroError): void
+  reply(answer: object): void
 }
 
 type Sizes = Record<keyof World, number>
 
 /** @throws RankzeroError USAGE. */
-export function sizesOf(given: World, nodes: number, last?: Sizes): Sizes {
+export function sizesOf(given: World, last?: Sizes): Sizes {
+  const nodes = wholeOption('nodes', given.nodes ?? last?.nodes ?? 1, 1)
   const worldSize = wholeOption('worldSize', given.worldSize ?? last?.worldSize ?? 1, 1)
-  const usual = worldSize === last?.worldSize ? last.localWorldSize : worldSize / nodes
-  return {
-    worldSize,
-    localWorldSize: wholeOption('localWorldSize', given.localWorldSize ?? usual, 1, worldSize),
-  }
+  const usual =
+    worldSize === last?.worldSize && nodes === last.nodes ? last.localWorldSize : worldSize / nodes
+  const localWorldSize = wholeOption('localWorldSize', given.localWorldSize ?? usual, 1, worldSize)
+  return { nodes, worldSize, localWorldSize }
 }
 
-/** Returns the exits of the last attempt, once the launcher has ended the session or its workers are gone. */
+/** Returns the exits of the last launch, once the launcher has ended the session or its workers are gone. */
 export async function serveLauncher(launcher: Launcher, job: Supervision): Promise<Exit[]> {
   const id = await runIdOf(launcher, job)
-  if (id === null) return [exitOf(-1, { exitCode: 1 })]
-  let [world, restarts] = [launcher.world, 0]
-  const exits: Exit[] = []
-  const begin = async (): Promise<void> => {
-    const env = await attemptEnv(launcher, job.env, world, restarts)
-    launcher.reply({ id, dir: job.runDir ?? join(job.env['RANKZERO_DIR'] ?? '', id), env })
+  return id === null ? [exitOf(-1, { exitCode: 1 })] : new Attempts(launcher, job, id).serve()
+}
+
+class Attempts {
+  readonly #launcher: Launcher
+  readonly #job: Supervision
+  readonly #id: string
+  #world: Sizes
+  #restarts = 0
+  #exits: Exit[] = []
+  /** How many lines of the job's log belong to earlier attempts. */
+  #linesBefore = 0
+  #launch: { workers: SessionLaunch; done: Promise<unknown> } | undefined
+  #hasLaunched = false
+
+  constructor(launcher: Launcher, job: Supervision, id: string) {
+    this.#launcher = launcher
+    this.#job = job
+    this.#id = id
+    this.#world = launcher.world
   }
-  await begin()
-  for await (const request of launcher.requests) {
-    if (request.type === 'exited') {
-      const exit = exitOf(request.rank, request)
-      exits.push(exit)
-      job.exited(exit)
-    } else if (request.type === 'end') {
-      if (request.signalCode != null) job.stopped(request.signalCode as NodeJS.Signals)
-      return (request.signalCode ?? request.exitCode) == null ? exits : [...exits, exitOf(-1, request)]
-    } else {
-      try {
-        world = sizesOf(request, launcher.nodes, world)
-      } catch (error) {
-        launcher.reply(error as RankzeroError)
-        continue
+
+  async serve(): Promise<Exit[]> {
+    await this.#answer(this.#describe())
+    for await (const request of this.#launcher.requests) {
+      if (request.type === 'end') return this.#stopWorkers(false).then(() => this.#conclude(request))
+      if (request.type === 'exited') this.#exited(exitOf(request.rank, request))
+      else if (request.type === 'restart') await this.#answer(this.#restart(request))
+      else if (request.type === 'stop') void this.#launch?.workers.stop(request.isInterrupt === true)
+      else {
+        const workers = new SessionLaunch(this.#job)
+        const done = this.#answer(this.#run(workers, request).finally(() => (this.#launch = undefined)))
+        this.#launch = { workers, done }
       }
-      restarts++
-      exits.length = 0
-      job.restarted()
-      await begin()
+    }
+    await this.#stopWorkers(true)
+    await outliveWorkers(this.#job.env)
+    return this.#conclude({})
+  }
+
+  async #answer(result: Promise<object>): Promise<void> {
+    const refusal = (error: unknown): RankzeroError =>
+      error instanceof RankzeroError ? error : new RankzeroError('INTERNAL', messageOf(error), 'report it')
+    this.#launcher.reply(await result.catch(refusal))
+  }
+
+  async #stopWorkers(mayBeInterrupted: boolean): Promise<void> {
+    await Promise.all([this.#launch?.workers.stop(mayBeInterrupted), this.#launch?.done])
+  }
+
+  #exited(exit: Exit): void {
+    if (exit.exit === null && exit.signal === null)
+      return say(`exited() got no exit code or signal for rank ${exit.rank}, so its outcome is unknown`)
+    this.#exits.push(exit)
+    this.#job.exited(exit)
+  }
+
+  async #describe(): Promise<Attempt> {
+    const [id, job, { inherited }] = [this.#id, this.#job, this.#launcher]
+    // As under torchrun, a higher count continues the run, whatever name and config the script passes.
+    const jobEnv = { ...job.env, TORCHELASTIC_RESTART_COUNT: String(this.#restarts) }
+    const own = await rankZeroVariables(this.#launcher, this.#world)
+    const env = { ...jobEnv, ...own }
+    const added = Object.entries(env)
+      .flatMap(([name, value]) =>
+        name in own || name.startsWith('RANKZERO_') || value !== inherited[name] ? name : [],
+      )
+      .filter((name) => name !== 'RANKZERO_CLI') // Another image has its own.
+    return { id, dir: job.runDir ?? join(job.env['RANKZERO_DIR'] ?? '', id), env, jobEnv, added }
+  }
+
+  async #restart(world: World): Promise<Attempt> {
+    const sizes = sizesOf(world, this.#world)
+    const { nodeRank, world: first } = this.#launcher
+    if (sizes.nodes <= nodeRank || (sizes.nodes > 1 && first.nodes === 1)) {
+      const why = `a session that was opened as node ${nodeRank} of ${first.nodes} cannot have ${sizes.nodes}`
+      throw new RankzeroError('USAGE', why, 'end it, and open another one that resumes the key')
+    }
+    ;[this.#world, this.#exits, this.#linesBefore] = [sizes, [], this.#loggedRuns().length]
+    this.#restarts++
+    this.#job.restarted()
+    return await this.#describe()
+  }
+
+  async #run(workers: SessionLaunch, request: RunRequest): Promise<RunResult> {
+    const [{ nodes, worldSize, localWorldSize }, { nodeRank, nproc }] = [this.#world, this.#launcher]
+    if (nodeRank > 0 && nodes * localWorldSize !== worldSize)
+      throw new RankzeroError(
+        'USAGE',
+        'run() cannot number the workers of unequal nodes',
+        'start them with env()',
+      )
+    const { env } = await this.#describe()
+    const path = env['PYTHONPATH']?.split(delimiter) ?? []
+    for (const [name, value] of Object.entries(request.env)) env[name] = value ?? undefined
+    if ('PYTHONPATH' in request.env) {
+      const [taker, client] = [takerDir(), pythonDir()].map((dir) => path.find((one) => one === dir))
+      env['PYTHONPATH'] = [taker, env['PYTHONPATH'], client].filter(Boolean).join(delimiter)
+    }
+    env['RANKZERO_PARENT_PID'] = String(process.pid)
+    // Other launches may log to another run or node than that of our files, so they record their own output.
+    if (nodes === 1 && !this.#hasLaunched) env['RANKZERO_CAPTURE'] = nproc.env['RANKZERO_CAPTURE']
+    const envs = Array.from({ length: localWorldSize }, (_, i) =>
+      rankEnv(env, nodeRank * localWorldSize + i, {}),
+    )
+    ;[this.#exits, this.#hasLaunched] = [workers.exits, true]
+    try {
+      return await workers.run({ ...nproc, ...(nodes > 1 && { console: 'raw' }), request, envs })
+    } catch (error) {
+      this.#exits.push(exitOf(-1, { exitCode: error instanceof RankzeroError ? error.exit : 1 }))
+      throw error
     }
   }
-  return (await outliveWorkers(job.env)) ? exits : [...exits, exitOf(-1, { signalCode: 'SIGHUP' })]
+
+  #loggedRuns(): JobRun[] {
+    const { env } = this.#job
+    return readJobRuns(jobRunsPath(env, env['RANKZERO_MEETING'] ?? ''), env['RANKZERO_SUPERVISOR'])
+  }
+
+  /** Success needs evidence: the exits of all workers here, or the launcher's word. */
+  #conclude(end: ProcessExit): Exit[] {
+    const [exits, job, own] = [this.#exits, this.#job, exitOf(-1, { ...end, pid: 0, killed: false })]
+    if (own.signal !== null) job.stopped(own.signal as NodeJS.Signals)
+    else if (own.exit) job.report(own.exit)
+    if (own.signal !== null || own.exit) return [...exits, own]
+    const ranks = new Set(exits.map(({ rank }) => rank))
+    if (exits.some(isFailure) || ranks.size >= this.#world.localWorldSize) return exits
+    // A worker can fail after it has ended its run.
+    const last = new Map(
+      this.#loggedRuns()
+        .slice(this.#linesBefore)
+        .map((line) => [line.rank, line.failed]),
+    )
+    if ([...last.values()].includes(true)) return [...exits, exitOf(-1, { exitCode: 1 })]
+    job.report(own.exit)
+    return exits
+  }
 }
 
 const exitOf = (rank: number, { pid, exitCode, signalCode, killed }: ProcessExit): Exit => ({
@@ -93,28 +207,24 @@ async function runIdOf(launcher: Launcher, job: Supervision): Promise<string | n
   return null
 }
 
-async function attemptEnv(
+async function rankZeroVariables(
   { pid, nodeRank, head }: Launcher,
-  env: NodeJS.ProcessEnv,
   world: Sizes,
-  restarts: number,
 ): Promise<NodeJS.ProcessEnv> {
   const [local, node] = [String(world.localWorldSize), String(nodeRank)]
   return {
-    ...workerEnv(env, 0, world.worldSize, head === null ? await freePort() : MASTER_PORT),
+    ...workerEnv({}, 0, world.worldSize, world.nodes === 1 ? await freePort() : MASTER_PORT),
     ...(head !== null && { MASTER_ADDR: head }),
     LOCAL_WORLD_SIZE: local,
     RANKZERO_LOCAL_WORLD_SIZE: local,
     NODE_RANK: node,
     RANKZERO_NODE_RANK: node,
     RANKZERO_PARENT_PID: String(pid),
-    // As under torchrun, a higher count continues the run, whatever name and config the script passes.
-    TORCHELASTIC_RESTART_COUNT: String(restarts),
   }
 }
 
-/** Waits for the workers of a dead launcher, and returns whether any has called `init()`. */
-async function outliveWorkers(env: NodeJS.ProcessEnv): Promise<boolean> {
+/** Waits for the workers of a dead launcher. */
+async function outliveWorkers(env: NodeJS.ProcessEnv): Promise<void> {
   const { RANKZERO_SUPERVISOR: mark, RANKZERO_MEETING: job = '' } = env
   while (mark !== undefined) {
     const loggers = readJobLog(jobRunsPath(env, job), mark).filter((line) => 'home' in line)
@@ -124,8 +234,7 @@ async function outliveWorkers(env: NodeJS.ProcessEnv): Promise<boolean> {
       .filter(({ argv }) => !argv().includes('--meeting') && !argv().includes('storer'))
       .map(({ pid }) => ({ pid, start: procStart(pid) }))
     const worker = [...loggers, ...starting].find(({ pid, start }) => isRunning(pid, start))
-    if (worker === undefined) return loggers.length > 0
+    if (worker === undefined) return
     while (isRunning(worker.pid, worker.start)) await sleep(RUN_NAME_POLL_MS)
   }
-  return false
 }

@@ -65,3 +65,7 @@ export const REPLAY_FRESH_MS = 4 * REPLAY_REPORT_MS
 export const [REPLAY_LOG_AFTER_MS, REPLAY_LOG_INTERVAL_MS] = [2000, 15_000] as const
 /** A session waits this long (ms) for that of the head node, which may still be pulling its image. */
 export const HEAD_SESSION_MS = 300_000
+/** `session.run()` waits this long (ms) for the exception of a worker that has failed. */
+export const EXCEPTION_WAIT_MS = 5000
+/** After the launcher was interrupted, its Ctrl-C may still reach the supervisor within this time (ms). */
+export const INTERRUPT_WAIT_MS = 500

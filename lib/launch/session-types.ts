@@ -4,7 +4,7 @@ import type { Rate } from '../config/kinds.ts'
 import type { SettingName, Settings } from '../config/settings.ts'
 import type { KeyRef } from '../config/values.ts'
 
-/** A launcher starts and signals its workers itself, and `keep` belongs to `artifacts gc`. */
+/** Sessions have their own options for workers, and `keep` belongs to `artifacts gc`. */
 export const NOT_OF_SESSIONS = [
   'nproc',
   'console',
@@ -42,6 +42,8 @@ export interface World {
   worldSize?: number | undefined
   /** Workers on this node. Defaults to `worldSize` divided by `nodes`. */
   localWorldSize?: number | undefined
+  /** How many nodes open a session for this job. Several need the same `head`, `project` and `key`. */
+  nodes?: number | undefined
 }
 
 /**
@@ -49,10 +51,50 @@ export interface World {
  * except for secrets, `nproc`, `console`, `onFailure`, `forwardSignals` and `keep`.
  */
 export interface SessionOptions extends SettingOptions, World {
-  /** How many nodes open a session for this job. Several need the same `head`, `project` and `key`. */
-  nodes?: number | undefined
+  /** Aborts the opening, such as a wait for the key or the head node. */
+  signal?: AbortSignal | undefined
   /** The number of this node. Node 0 is the head. */
   nodeRank?: number | undefined
+}
+
+/** Options of `session.env()`. */
+export interface WorkerOptions {
+  /** The worker's number on this node. Defaults to its rank modulo `localWorldSize`. */
+  localRank?: number | undefined
+  /** `host:port` of the workers' own rendezvous. Defaults to a free local port, or port 29500 of `head`. */
+  rendezvous?: string | undefined
+}
+
+/** Options of `session.run()`. */
+export interface RunOptions {
+  /** The workers' directory. Defaults to the current one. */
+  cwd?: string | undefined
+  /** Extra variables. Undefined removes one. */
+  env?: NodeJS.ProcessEnv | undefined
+  /** Stops the workers with SIGTERM, and 10 s later with SIGKILL. The call then rejects with its reason. */
+  signal?: AbortSignal | undefined
+}
+
+/** A worker that has failed by itself. */
+export interface WorkerFailure {
+  /** Its rank among the workers of all nodes. */
+  rank: number
+  /** Its process ID. */
+  pid: number
+  /** Its exit status; null after a signal. */
+  exitCode: number | null
+  /** The signal that ended it, or null. */
+  signalCode: string | null
+  /** Its uncaught exception, if that is known. */
+  exception: { type: string; message: string } | null
+}
+
+/** The result of `session.run()`. */
+export interface RunResult {
+  /** In the order of their exits, without the workers that rankzero stopped. */
+  failures: WorkerFailure[]
+  /** Ctrl-C or `end()` has stopped the workers. */
+  stopped: boolean
 }
 
 /** How a process ended. A `ChildProcess` has these fields. */
@@ -69,10 +111,10 @@ export interface ProcessExit {
 
 /** The result of `end()`, for the session's first run. */
 export interface SessionResult {
-  /** The run ID. */
+  /** The run ID. If the script has resumed a run by its own key, the ID of that one. */
   id: string
   /** One of docs/reference/endings.md. Null on other nodes than the head, and if the run has not ended. */
-  status: string | null
+  status: 'finished' | 'failed' | 'killed' | 'preempted' | 'partial' | 'lost' | (string & {}) | null
 }
 
 export interface OpenRequest {
@@ -82,8 +124,17 @@ export interface OpenRequest {
   pid: number
 }
 
-/** Each but `exited` gets one reply, as does the `OpenRequest` before them. */
+export interface RunRequest {
+  type: 'run'
+  command: readonly string[]
+  cwd: string
+  env: Record<string, string | null>
+}
+
+/** Each but `exited` and `stop` gets one reply, as does the `OpenRequest` before them. */
 export type Request =
+  | RunRequest
+  | { type: 'stop'; isInterrupt?: boolean }
   | ({ type: 'exited'; rank: number } & ProcessExit)
   | ({ type: 'restart' } & World)
   | ({ type: 'end' } & ProcessExit)
@@ -93,6 +144,10 @@ export interface Attempt {
   id: string
   dir: string
   env: NodeJS.ProcessEnv
+  /** The same without a rank. */
+  jobEnv: NodeJS.ProcessEnv
+  /** The names of the variables that a worker cannot do without. */
+  added: string[]
 }
 
 export interface Refusal {

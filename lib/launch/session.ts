@@ -3,45 +3,55 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { Socket } from 'node:net'
+import { resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import { messageOf, RankzeroError } from '../base/errors.ts'
 import { refuseWindows } from '../base/platform.ts'
 import { ownCli } from '../daemon/spawn.ts'
+import { rankEnv } from './session-env.ts'
 import type {
   Attempt,
   OpenRequest,
   ProcessExit,
   Refusal,
   Request,
+  RunOptions,
+  RunResult,
+  WorkerOptions,
   SessionOptions,
   SessionResult,
   World,
 } from './session-types.ts'
 
-/** Options of `session.env()`. */
-export interface WorkerOptions {
-  /** The worker's number on this node. Defaults to its rank modulo `localWorldSize`. */
-  localRank?: number | undefined
-  /** `host:port` of the workers' own rendezvous. Defaults to a free local port, or port 29500 of `head`. */
-  rendezvous?: string | undefined
-}
-
 /** One node's part in a job, from `openSession()`. */
 export interface Session {
-  /** ID of the session's first run. */
+  /** ID of the session's first run. After `end()`, as in its result. */
   readonly id: string
   /** Its directory, which `read()` accepts. */
   readonly dir: string
   /**
-   * Returns the whole environment for a worker of the present attempt.
-   * @param rank Its rank among the workers of all nodes.
+   * Starts this node's workers as `rankzero run --nproc` does, and resolves when all have exited.
+   * @param command The program and its arguments.
+   * @param options Their directory, extra variables, and a signal that stops them.
+   * @throws RankzeroError `NOT_FOUND` or `NOT_EXECUTABLE` if the command cannot start.
+   */
+  run(command: readonly string[], options?: RunOptions): Promise<RunResult>
+  /**
+   * Returns the whole environment for a worker that you start yourself.
+   * @param rank Its rank among the workers of all nodes. Omit it for a command that assigns the ranks.
    * @param options Its local rank and rendezvous address.
    */
-  env(rank: number, options?: WorkerOptions): NodeJS.ProcessEnv
+  env(rank?: number, options?: WorkerOptions): NodeJS.ProcessEnv
+  /**
+   * Returns only the variables that `env()` adds, for `docker run -e` or ssh.
+   * @param rank As for `env()`.
+   * @param options As for `env()`.
+   */
+  variables(rank?: number, options?: WorkerOptions): Record<string, string>
   /**
    * Records how a worker ended.
    * @param rank Its rank.
-   * @param worker Its `ChildProcess`, or the same fields.
+   * @param worker Its `ChildProcess`, or the result of `spawnSync()` or execa.
    */
   exited(rank: number, worker: ProcessExit): void
   /**
@@ -65,78 +75,119 @@ export interface Session {
  * @throws RankzeroError `COLLISION` if another job holds the key, `USAGE` for a wrong option, or `TIMEOUT` if
  *   the head node has opened no session within 5 minutes.
  */
-export async function openSession(options: SessionOptions = {}): Promise<Session> {
+export async function openSession({ signal, ...options }: SessionOptions = {}): Promise<Session> {
   refuseWindows()
+  signal?.throwIfAborted()
   const supervisor = startSupervisor()
-  let attempt = await supervisor.ask<Attempt>({ options, command: process.argv, pid: process.pid })
+  const opening = supervisor.ask<Attempt>({ options, command: process.argv, pid: process.pid })
+  let attempt = await abortable(opening, signal, () => supervisor.close())
   let ending: Promise<SessionResult> | undefined
-  const end: Session['end'] = ({ exitCode, signalCode } = {}) =>
-    (ending ??= supervisor.ask({ type: 'end', exitCode, signalCode }))
-  const checkOpen = (): void => {
+  let isRunning = false
+  const checkOpen = (mustBeIdle = false): void => {
     if (ending !== undefined) throw new RankzeroError('USAGE', 'the session has ended', 'open another one')
+    if (mustBeIdle && isRunning) throw new RankzeroError('USAGE', 'workers are still running', 'await run()')
   }
-  return {
+  const session: Session = {
     id: attempt.id,
     dir: attempt.dir,
+    async run(command, { cwd = '.', env = {}, signal: stop } = {}) {
+      checkOpen(true)
+      stop?.throwIfAborted()
+      const entries = Object.entries(env).map(([name, value]) => [name, value ?? null] as const)
+      const request = { type: 'run', command, cwd: resolve(cwd), env: Object.fromEntries(entries) } as const
+      const dismiss = supervisor.forwardInterrupts()
+      isRunning = true
+      try {
+        return await abortable(supervisor.ask<RunResult>(request), stop, () =>
+          supervisor.tell({ type: 'stop' }),
+        )
+      } finally {
+        isRunning = false
+        dismiss()
+      }
+    },
     env(rank, worker = {}) {
       checkOpen()
-      return workerEnv(attempt.env, rank, worker)
+      return rank === undefined ? { ...attempt.jobEnv } : rankEnv(attempt.env, rank, worker)
     },
-    exited(rank, { pid, exitCode, signalCode, killed }) {
-      supervisor.tell({ type: 'exited', rank, pid, exitCode, signalCode, killed })
+    variables(rank, worker) {
+      const env = session.env(rank, worker)
+      return Object.fromEntries(
+        attempt.added.flatMap((name) => (env[name] == null ? [] : [[name, env[name]]])),
+      )
     },
+    exited: (rank, worker) => supervisor.tell({ ...exitOf(worker), type: 'exited', rank }),
     async restart(world) {
-      checkOpen()
+      checkOpen(true)
       attempt = await supervisor.ask({ ...world, type: 'restart' })
     },
-    end,
-    [Symbol.asyncDispose]: async () => {
-      await end()
-    },
+    end: (outcome = {}) =>
+      (ending ??= supervisor.ask<SessionResult>({ ...exitOf(outcome), type: 'end' }).then((result) => {
+        if (result.id !== session.id)
+          Object.assign(session, { id: result.id, dir: resolve(session.dir, '..', result.id) })
+        return result
+      })),
+    [Symbol.asyncDispose]: async () => void (await session.end()),
   }
+  return session
 }
 
-function workerEnv(first: NodeJS.ProcessEnv, rank: number, options: WorkerOptions): NodeJS.ProcessEnv {
-  const { localRank = rank % Number(first['LOCAL_WORLD_SIZE']), rendezvous } = options
-  const env = { ...first }
-  for (const [scope, value] of [
-    ['', rank],
-    ['LOCAL_', localRank],
-  ] as const) {
-    const size = Number(env[`${scope}WORLD_SIZE`])
-    if (!Number.isInteger(value) || value < 0 || value >= size) {
-      throw new RankzeroError(
-        'USAGE',
-        `${scope}RANK cannot be ${value}`,
-        `pass a number from 0 to ${size - 1}`,
-      )
-    }
-    env[`${scope}RANK`] = env[`RANKZERO_${scope}RANK`] = String(value)
-  }
-  if (rendezvous === undefined) return env
-  const [, host, port] = /^\[?(.+?)\]?:(\d+)$/.exec(rendezvous) ?? []
-  if (host === undefined) throw new RankzeroError('USAGE', `rendezvous is '${rendezvous}'`, 'pass host:port')
-  return { ...env, MASTER_ADDR: host, MASTER_PORT: port }
+/** On an abort, calls `stop`, waits for the work to end, and rejects with the reason. */
+async function abortable<T>(work: Promise<T>, signal: AbortSignal | undefined, stop: () => void): Promise<T> {
+  signal?.addEventListener('abort', stop)
+  await work.catch(() => {})
+  signal?.removeEventListener('abort', stop)
+  signal?.throwIfAborted()
+  return work
 }
+
+/** As a shell reports a command that it cannot start. */
+const NOT_STARTED = 127
+
+function exitOf(worker: ProcessExit): ProcessExit {
+  const { pid, killed, status, signal, error, failed, isCanceled } = worker as ProcessExit &
+    Record<string, unknown>
+  const signalCode = worker.signalCode ?? (typeof signal === 'string' ? signal : null)
+  const code = typeof status === 'number' ? status : (error ?? failed) && !signalCode ? NOT_STARTED : null
+  return { pid, exitCode: worker.exitCode ?? code, signalCode, killed: killed ?? isCanceled === true }
+}
+
+/** Stays in the launcher's process group, which the supervisor and its workers have left. */
+const FORWARD_INTERRUPTS =
+  'trap "kill -INT -$0; again=1" INT; while again=; read -r _; [ "$again" ]; do :; done'
 
 interface Supervisor {
   tell(request: OpenRequest | Request): void
   ask<Reply extends object>(request: OpenRequest | Request): Promise<Reply>
+  /** Passes Ctrl-C on to the workers, without a handler in this process, until the result is called. */
+  forwardInterrupts(): () => void
+  close(): void
 }
 
 /** It outlives a killed launcher, and keeps a live one from exiting only while a reply is due. */
 function startSupervisor(): Supervisor {
   const [program = '', ...args] = ownCli(process.env)
-  const child = spawn(program, [...args, 'session'], { stdio: ['pipe', 'pipe', 'inherit'], detached: true })
+  const child = spawn(program, [...args, 'session', '3'], {
+    stdio: ['pipe', 'inherit', 'inherit', 'pipe'],
+    detached: true,
+  })
   let [failure, due] = ['has exited', 0]
   child.on('error', (error) => (failure = `cannot be started: ${messageOf(error)}`)).unref()
-  const { stdin: requests, stdout: replies } = child
+  const [requests, , , replies] = child.stdio
   assert(requests instanceof Socket && replies instanceof Socket)
   requests.on('error', () => {}).unref()
   const lines = createInterface(replies)[Symbol.asyncIterator]()
   const tell: Supervisor['tell'] = (request) => void requests.write(`${JSON.stringify(request)}\n`)
   return {
     tell,
+    close: () => void requests.end(),
+    forwardInterrupts() {
+      const shell = spawn('/bin/sh', ['-c', FORWARD_INTERRUPTS, `${child.pid}`], {
+        stdio: ['pipe', 'ignore', 'ignore'],
+      })
+      shell.on('error', () => {})
+      return () => void shell.stdin.destroy()
+    },
     async ask<Reply extends object>(request: OpenRequest | Request) {
       tell(request)
       if (due++ === 0) replies.ref()

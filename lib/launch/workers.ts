@@ -1,4 +1,5 @@
 import { spawn, type ChildProcess } from 'node:child_process'
+import type { RankzeroError } from '../base/errors.ts'
 import { STOP_GRACE_MS } from './limits.ts'
 import type { Console } from './console.ts'
 import { isFailure, type Exit } from './core-outcome.ts'
@@ -12,6 +13,9 @@ export interface WorkersOptions {
   /** Null: COMMAND once, as if we were not there. */
   nproc: number | null
   envOf: (rank: number) => NodeJS.ProcessEnv
+  cwd?: string
+  /** That of a session's supervisor has the launcher's requests. */
+  stdin?: 'ignore'
   onFailure: 'stop' | 'continue'
   /** Shows what they print; null: they have our terminal. */
   console: Console | null
@@ -38,6 +42,8 @@ const KEEP_NOHUP = ['/bin/sh', '-c', 'trap "" HUP; exec "$@"', 'rankzero']
 export class Workers {
   /** All exits in time order, when the last one is gone. */
   readonly done: Promise<Exit[]>
+  /** Why a worker could not be started. */
+  refusal: RankzeroError | null = null
   private readonly options: WorkersOptions
   private readonly argv: readonly string[]
   private readonly workers: Worker[] = []
@@ -86,16 +92,17 @@ export class Workers {
     const [file = '', ...args] = this.argv
     const worker: Worker = { rank, child: null, told: false, gone: false }
     const failed = (error: unknown): void => {
-      const { message, remedy, exit } = whyNotStarted(options.command, options.envOf(rank), error)
+      this.refusal = whyNotStarted(options.command, options.envOf(rank), error)
+      const { message, remedy, exit } = this.refusal
       say(`${rank < 0 ? '' : `rank ${rank}: `}${message}`)
       say(`to do: ${remedy}`)
       this.left(worker, exit, null)
     }
     try {
-      const { console } = this.options
+      const { console, cwd, stdin = 'inherit' } = this.options
       const env = this.options.envOf(rank)
       const child = worker.child = spawn(file, args, {
-        env: console?.env(env) ?? env, stdio: console?.stdio(rank) ?? 'inherit',
+        env: console?.env(env) ?? env, cwd, stdio: [stdin, ...console?.outputs(rank) ?? [1, 2]],
       })
       console?.started(rank, child)
       // Also emitted when a signal could not be sent; only a child without a pid never started.

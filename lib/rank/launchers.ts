@@ -108,7 +108,8 @@ function notOurWorker(env: Env, { ancestors }: Facts): string | null {
   const inner = ancestors.slice(0, height).find((process) => LAUNCHER_NAMES.has(process.name))
   if (inner !== undefined) return `a nested launcher, ${inner.name} (pid ${inner.pid}), started this process`
   const changed = (name: string): boolean => env[name] !== undefined && env[name] !== env[`RANKZERO_${name}`]
-  if (!changed('RANK') && !changed('WORLD_SIZE')) return null
+  // `elastic_launch()` has no process of its own, and may give rank 0 the numbers that it had.
+  if (!changed('RANK') && !changed('WORLD_SIZE') && env.TORCHELASTIC_RUN_ID === undefined) return null
   return `RANK=${env.RANK ?? ''} WORLD_SIZE=${env.WORLD_SIZE ?? ''} were set by a nested launcher`
 }
 

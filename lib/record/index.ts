@@ -201,6 +201,8 @@ export type SupervisorEvent =
     launcher?: string
     /** The head's container stops with this supervisor, so other nodes get only this long (ms). */
     patienceMs?: number
+    /** The launcher of a session has given `exit`, or nobody has if that is null. */
+    reported?: true
   }
 
 /** Who logs: fixed for the life of an instance; in the journal header, in HELLO and in the ledger. */

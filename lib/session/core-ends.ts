@@ -52,6 +52,8 @@ export interface EndFacts {
   supervisors?: number
   /** The members are pool workers. */
   isPool?: true
+  /** What diagnosis has seen, also of ranks that never called `init()`. */
+  crashes?: readonly { rank: number; at: number }[]
   members: readonly MemberEnd[]
   seen: readonly Seen[]
 }
@@ -141,7 +143,7 @@ export class Ends {
   /** Every COMMAND of the job has left with 0. */
   get commandsWell(): boolean {
     const { commands, facts: { supervisors = 1 } } = this
-    return commands.length >= supervisors && !commands.some(isFailure)
+    return commands.length >= supervisors && commands.every((one) => one.exit === 0 && !isFailure(one))
   }
 
   /**

@@ -113,6 +113,7 @@ function excused(seen: readonly Seen[], tolerated: readonly Failure[]): readonly
     event.type === 'command-exit' &&
     isFailure(event) &&
     event.exit !== null &&
+    event.reported !== true &&
     tolerated.some(({ exit, signal }) => event.exit === (exit ?? SIGNAL_EXITS[signal ?? '']))
   return seen.map((one) =>
     isPassedOn(one.event) ? { ...one, event: { type: 'command-exit', exit: 0, signal: null } } : one,

@@ -6,6 +6,7 @@
  * Invariants: a failure that a later attempt of the same rank made good stays listed as recovered; workers
  * that we stopped ourselves are no failures.
  */
+import { greatest } from '../base/extremes.ts'
 import { CULPRIT_WAIT_MS, FAILURES_TOGETHER_MS } from './limits.ts'
 import { blameOf, type Blame } from '../record/blame.ts'
 import type { Failure, StopStatus } from '../record/run-status.ts'
@@ -24,7 +25,26 @@ export function finalStatus(facts: EndFacts): Verdict {
   const ends = new Ends(facts)
   const failed = failures(ends).map(({ failure }) => failure)
   const stopped = stopOf(ends)
-  return { status: statusOf(ends, failed, stopped), failed, stopped }
+  return { status: withEvidence(ends, failed, statusOf(ends, failed, stopped)), failed, stopped }
+}
+
+/** For a session whose workers' exits were not all seen, or whose launcher has given its own exit status. */
+function withEvidence(ends: Ends, failed: readonly Failure[], status: FinalStatus): FinalStatus {
+  const exits = ends.now.flatMap(({ event }) =>
+    event.type === 'command-exit' && event.reported ? [event] : [])
+  if (exits.some(isFailure)) return 'failed'
+  if (exits.length === 0 || (status !== 'finished' && status !== 'partial')) return status
+  // Each node begins the last attempt at its own time, and its successes before that prove nothing.
+  const starts = new Map(ends.facts.seen.flatMap(({ host, at, event }) =>
+    event.type === 'started' ? [[host, at]] : []))
+  const begun = greatest([...starts.values()])
+  const well = ends.last.filter((one) =>
+    ends.well(one) && (one.startedAt ?? 0) >= (starts.get(one.host) ?? begun))
+  const wasRestarted = failed.some(({ at, recovered }) => recovered && at >= begun)
+  const isFinal = ({ rank, at }: { rank: number; at: number }): boolean =>
+    at >= begun && !well.some((one) => (one.startedAt ?? 0) > at && (one.rank === rank || wasRestarted))
+  if (ends.facts.isPool !== true && ends.facts.crashes?.some(isFinal)) return 'failed'
+  return well.length === 0 && exits.some(({ exit }) => exit === null) ? 'lost' : status
 }
 
 /** In the order of `Verdict.failed`. */

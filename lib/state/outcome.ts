@@ -58,6 +58,7 @@ function roleFacts(state: State, isMain: MainTest): RoleFacts[] {
   const names = [...new Set([...main, ...state.roster.ownRoles().map(({ name }) => name), ...visitors])]
   const pooled = new Set(recent.filter(({ rank }) => rank?.isPool).map(({ instance }) => instance))
   const isPool = ({ instance }: { instance: string }): boolean => pooled.has(instance)
+  const crashes = state.findings.list().flatMap(({ failure }) => failure ?? [])
   const all = names.map((role): RoleFacts => {
     const isOwn = (origin: Origin): boolean =>
       origin.role === 'worker'
@@ -70,6 +71,7 @@ function roleFacts(state: State, isMain: MainTest): RoleFacts[] {
     return {
       ...facts,
       role,
+      crashes: crashes.filter((one) => (one.role ?? DEFAULT_ROLE) === role),
       isMain: main.includes(role),
       worldSize: known === undefined ? 0 : worldSizeOf(known),
       members: facts.members.filter((one) => !isPool(one)),

@@ -61,6 +61,8 @@ SECTIONS = {
     "Launching workers": [
         ("launch", "rankzero.launch.open_session"),
         ("launch", "Session"),
+        ("launch", "RunResult"),
+        ("launch", "WorkerFailure"),
         ("launch", "SessionResult"),
     ],
     "Managing artifacts": [

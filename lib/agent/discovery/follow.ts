@@ -28,7 +28,10 @@ export function otherJobTargets(run: string, options: FollowOptions): Target[] |
   const endpoint = readJson<Endpoint>(join(runDir, 'endpoint.json'))
   if (endpoint === null) return null
   const { hostname, wide, term } = endpoint
-  const isDiscoverable = hostname === node || (wide !== undefined && endpoint.widened !== true)
+  // A container may have the name of its host, but not its lock directory.
+  const secret = meetingSecretPath(lockDir, endpoint.meeting)
+  const isDiscoverable =
+    hostname === node ? existsSync(secret) : wide !== undefined && endpoint.widened !== true
   if ((endpoint.meeting === meeting && isDiscoverable) || !isLocked(fencePath(runDir))) return null
   const target = (host: string, port: number, secretFile: string): Target => ({
     host,
@@ -37,7 +40,6 @@ export function otherJobTargets(run: string, options: FollowOptions): Target[] |
     mark: `${host} ${port} term ${term}`,
     joins: run,
   })
-  const secret = meetingSecretPath(lockDir, endpoint.meeting)
   if (hostname === node && existsSync(secret)) return [target(endpoint.host, endpoint.port, secret)]
   if (wide !== undefined) {
     const hosts = hostname === node ? [endpoint.host, ...wide.addresses] : wide.addresses

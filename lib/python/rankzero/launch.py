@@ -3,43 +3,102 @@
 import json
 import os
 import re
+import select
 import signal
 import subprocess
 import sys
 import threading
 from contextlib import suppress
-from typing import Any, Dict, NamedTuple, Optional
+from typing import Any, Dict, List, Literal, Mapping, NamedTuple, Optional, Sequence, Union
 
 from ._reader.frames import command_of
 from ._reader.process import start_command
 from .errors import RankzeroError
 
-__all__ = ["Session", "SessionResult", "open_session"]
+__all__ = ["RunResult", "Session", "SessionResult", "WorkerFailure", "open_session"]
+
+ABORT_POLL_MS = 100
+FORWARD_INTERRUPTS = 'trap "kill -INT -$0; again=1" INT; while again=; read -r _; [ "$again" ]; do :; done'
 
 
 class SessionResult(NamedTuple):
     """The result of `Session.end`, for the session's first run.
 
     Attributes:
-        id: The run ID.
+        id: The run ID. If the script has resumed a run by its own key, the ID of that one.
         status: Such as `finished`. None on other nodes than the head, and if the run has not ended.
     """
 
     id: str
-    status: Optional[str]
+    status: Union[Literal["finished", "failed", "killed", "preempted", "partial", "lost"], str, None]
 
 
-def open_session(**options: Any) -> "Session":
+class WorkerFailure(NamedTuple):
+    """A worker that has failed by itself.
+
+    Attributes:
+        rank: Its rank among the workers of all nodes.
+        pid: Its process ID.
+        exit_code: Its exit status; None after a signal.
+        signal_code: The name of the signal that ended it, or None.
+        exception: The `type` and `message` of its uncaught exception, if that is known.
+    """
+
+    rank: int
+    pid: int
+    exit_code: Optional[int]
+    signal_code: Optional[str]
+    exception: Optional[Dict[str, str]]
+
+
+class RunResult(NamedTuple):
+    """The result of `Session.run`.
+
+    Attributes:
+        failures: In the order of their exits, without the workers that rankzero stopped.
+        stopped: A signal or `abort` has stopped the workers.
+    """
+
+    failures: List[WorkerFailure]
+    stopped: bool
+
+
+def open_session(
+    *,
+    world_size: Optional[int] = None,
+    local_world_size: Optional[int] = None,
+    nodes: Optional[int] = None,
+    node_rank: Optional[int] = None,
+    head: Optional[str] = None,
+    project: Optional[str] = None,
+    name: Optional[str] = None,
+    key: Optional[str] = None,
+    resume: Optional[str] = None,
+    abort: Optional[threading.Event] = None,
+    **options: Union[str, float, bool, Sequence[str], "os.PathLike[str]", None],
+) -> "Session":
     """Opens a run and takes the lock on its key. It changes neither signal handlers nor `os.environ`.
 
     Args:
-        **options: `world_size`, `local_world_size`, `nodes`, `node_rank`, and the settings of `rankzero run`
-            in snake case, such as `on_hang`.
+        world_size: Workers on all nodes. Defaults to 1.
+        local_world_size: Workers on this node. Defaults to `world_size` divided by `nodes`.
+        nodes: How many nodes open a session for this job.
+        node_rank: The number of this node. Node 0 is the head.
+        head: The host of node 0, if workers run on other hosts.
+        project: The project of the run.
+        name: The name of the run.
+        key: The run key.
+        resume: `allow`, `must`, `never` or a run.
+        abort: Setting it ends a wait for the key or the head node.
+        **options: The other settings of `rankzero run` in snake case, such as `on_hang`.
 
     Raises:
         RankzeroError: `COLLISION` if another job holds the key, or `USAGE` for a wrong option.
+        InterruptedError: `abort` was set.
     """
-    return Session(options)
+    options.update(world_size=world_size, local_world_size=local_world_size, nodes=nodes, node_rank=node_rank)
+    options.update(head=head, project=project, name=name, key=key, resume=resume)
+    return Session(options, abort)
 
 
 class Session:
@@ -50,35 +109,93 @@ class Session:
         dir: Its directory, which `read()` accepts.
     """
 
-    def __init__(self, options: Dict[str, Any]) -> None:
+    def __init__(self, options: Dict[str, Any], abort: Optional[threading.Event] = None) -> None:
         self._lock = threading.RLock()
         self._result: Optional[SessionResult] = None
         self._pid = os.getpid()
-        # Detached, so that it outlives a killed launcher.
-        self._process = start_command([*command_of("open a session"), "session"], None)
+        self._is_running = False
+        cli = command_of("open a session")
+        ours, theirs = os.pipe()
+        self._replies = os.fdopen(ours, "rb")
         try:
-            command = [sys.executable, *sys.argv]
-            attempt = self._ask(options=_in_camel_case(options), command=command, pid=self._pid)
+            # Detached, so that it outlives a killed launcher.
+            self._process = start_command([*cli, "session", str(theirs)], None, replies=theirs)
+        finally:
+            os.close(theirs)
+        try:
+            self._tell(options=_in_camel_case(options), command=[sys.executable, *sys.argv], pid=self._pid)
+            if not self._awaits_reply(abort):
+                raise InterruptedError("opening the session was aborted")
+            self._attempt = self._reply()
         except BaseException:
             self._close()
             raise
-        self.id: str = attempt["id"]
-        self.dir: str = attempt["dir"]
-        self._env: Dict[str, str] = attempt["env"]
+        self.id: str = self._attempt["id"]
+        self.dir: str = self._attempt["dir"]
 
-    def env(
-        self, rank: int, local_rank: Optional[int] = None, rendezvous: Optional[str] = None
-    ) -> Dict[str, str]:
-        """Returns the whole environment for a worker of the present attempt.
+    def run(
+        self,
+        command: Sequence[Union[str, "os.PathLike[str]"]],
+        cwd: Union[str, "os.PathLike[str]"] = ".",
+        env: Optional[Mapping[str, Optional[str]]] = None,
+        abort: Optional[threading.Event] = None,
+    ) -> RunResult:
+        """Starts this node's workers as `rankzero run --nproc` does, and returns when all have exited.
 
         Args:
-            rank: Its rank among the workers of all nodes.
+            command: The program and its arguments.
+            cwd: The workers' directory.
+            env: Extra variables. None removes one.
+            abort: Setting it stops the workers with SIGTERM, and 10 s later with SIGKILL.
+
+        Raises:
+            RankzeroError: `NOT_FOUND` or `NOT_EXECUTABLE` if the command cannot start.
+        """
+        forward = ["/bin/sh", "-c", FORWARD_INTERRUPTS, str(self._process.pid)]
+        with self._lock, subprocess.Popen(forward, stdin=subprocess.PIPE) as forwarder:
+            self._check_open()
+            self._tell(type="run", command=command, cwd=os.path.abspath(cwd), env=dict(env or {}))
+            self._is_running = True
+            try:
+                if not self._awaits_reply(abort):
+                    self._tell(type="stop")
+                reply = self._reply()
+            finally:
+                self._stop_workers()
+                forwarder.kill()
+        fields = ("rank", "pid", "exitCode", "signalCode", "exception")
+        return RunResult(
+            [WorkerFailure(*map(one.get, fields)) for one in reply["failures"]], reply["stopped"]
+        )
+
+    def variables(
+        self, rank: Optional[int] = None, local_rank: Optional[int] = None, rendezvous: Optional[str] = None
+    ) -> Dict[str, str]:
+        """Returns only the variables that `env` adds, for `docker run -e` or ssh.
+
+        Args:
+            rank: As for `env`.
+            local_rank: As for `env`.
+            rendezvous: As for `env`.
+        """
+        env = self.env(rank, local_rank, rendezvous)
+        return {name: env[name] for name in self._attempt["added"] if name in env}
+
+    def env(
+        self, rank: Optional[int] = None, local_rank: Optional[int] = None, rendezvous: Optional[str] = None
+    ) -> Dict[str, str]:
+        """Returns the whole environment for a worker that you start yourself.
+
+        Args:
+            rank: Its rank among the workers of all nodes. Omit it for a command that assigns the ranks.
             local_rank: Its number on this node. Defaults to `rank` modulo `local_world_size`.
             rendezvous: `host:port` of the workers' own rendezvous. Defaults to a free local port, or to
                 port 29500 of `head`.
         """
         self._check_open()
-        env = dict(self._env)
+        if rank is None:
+            return dict(self._attempt["jobEnv"])
+        env: Dict[str, str] = dict(self._attempt["env"])
         local = rank % int(env["LOCAL_WORLD_SIZE"]) if local_rank is None else local_rank
         for scope, value in (("", rank), ("LOCAL_", local)):
             size = int(env[scope + "WORLD_SIZE"])
@@ -104,15 +221,23 @@ class Session:
         """
         self._tell(type="exited", rank=rank, pid=pid, killed=killed, **_exit_of(returncode))
 
-    def restart(self, world_size: Optional[int] = None, local_world_size: Optional[int] = None) -> None:
+    def restart(
+        self,
+        world_size: Optional[int] = None,
+        local_world_size: Optional[int] = None,
+        nodes: Optional[int] = None,
+    ) -> None:
         """Starts the next attempt, which continues the run. Call it after all workers have exited.
 
         Args:
             world_size: Workers on all nodes, if that changes.
             local_world_size: Workers on this node. Defaults to `world_size` divided by `nodes`.
+            nodes: The number of nodes, if that changes.
         """
         self._check_open()
-        self._env = self._ask(type="restart", worldSize=world_size, localWorldSize=local_world_size)["env"]
+        self._attempt = self._ask(
+            type="restart", worldSize=world_size, localWorldSize=local_world_size, nodes=nodes
+        )
 
     def end(self, returncode: Optional[int] = None) -> SessionResult:
         """Ends the run, waits for its delivery and frees the key. A second call returns the same result.
@@ -127,6 +252,8 @@ class Session:
                 finally:
                     self._close()
                 self._result = SessionResult(reply["id"], reply["status"])
+                if reply["id"] != self.id:
+                    self.id, self.dir = reply["id"], os.path.join(os.path.dirname(self.dir), reply["id"])
             return self._result
 
     def __enter__(self) -> "Session":
@@ -150,11 +277,30 @@ class Session:
             self._process.stdin.flush()
 
     def _ask(self, **request: Any) -> Any:
-        replies = self._process.stdout
-        assert replies is not None
         with self._lock:
+            self._stop_workers()
             self._tell(**request)
-            line = b"" if replies.closed else replies.readline()
+            return self._reply()
+
+    def _stop_workers(self) -> None:
+        """After an exception in `run`, such as KeyboardInterrupt, its reply is still due."""
+        if self._is_running:
+            self._tell(type="stop", isInterrupt=True)
+            with suppress(RankzeroError):
+                self._reply()
+
+    def _awaits_reply(self, abort: Optional[threading.Event]) -> bool:
+        """Returns False if `abort` is set first."""
+        poll = select.poll()
+        poll.register(self._replies, select.POLLIN)
+        while abort is None or not abort.is_set():
+            if poll.poll(None if abort is None else ABORT_POLL_MS):
+                return True
+        return False
+
+    def _reply(self) -> Any:
+        line = b"" if self._replies.closed else self._replies.readline()
+        self._is_running = False
         if not line:
             remedy = "See stderr; rankzero sync --all delivers what the workers have logged."
             raise RankzeroError("INTERNAL", "the session's supervisor has exited", remedy)
@@ -164,7 +310,7 @@ class Session:
         return reply
 
     def _close(self) -> None:
-        for pipe in filter(None, (self._process.stdin, self._process.stdout)):
+        for pipe in filter(None, (self._process.stdin, self._replies)):
             with suppress(OSError):
                 pipe.close()
         with suppress(subprocess.TimeoutExpired):

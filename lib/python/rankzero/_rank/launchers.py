@@ -118,7 +118,7 @@ def _not_our_worker(env: Env, facts: Facts) -> Optional[str]:
         if process.name in LAUNCHER_NAMES:
             return "a nested launcher, %s (pid %d), started this process" % (process.name, process.pid)
     for name in ("RANK", "WORLD_SIZE"):
-        if name in env and env[name] != env.get("RANKZERO_" + name):
+        if "TORCHELASTIC_RUN_ID" in env or (name in env and env[name] != env.get("RANKZERO_" + name)):
             shown = (env.get("RANK", ""), env.get("WORLD_SIZE", ""))
             return "RANK=%s WORLD_SIZE=%s were set by a nested launcher" % shown
     return None

@@ -27,13 +27,19 @@ _idle: Dict[int, "ReaderProcess"] = {}
 """By the ID of the process that started it. A thread takes it out to use it, so no lock is needed."""
 
 
-def start_command(argv: List[str], stderr: Optional[int]) -> "subprocess.Popen[bytes]":
-    """With pipes for stdin and stdout, and in a session of its own, which Ctrl-C does not reach."""
+def start_command(
+    argv: List[str], stderr: Optional[int], replies: Optional[int] = None
+) -> "subprocess.Popen[bytes]":
+    """With pipes for stdin and stdout, and in a session of its own, which Ctrl-C does not reach.
+
+    With the descriptor `replies`, it inherits that and stdout.
+    """
     try:
         process = subprocess.Popen(
             argv,
             stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
+            stdout=subprocess.PIPE if replies is None else None,
+            pass_fds=() if replies is None else (replies,),
             stderr=stderr,
             start_new_session=True,
         )
