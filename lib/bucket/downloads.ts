@@ -7,7 +7,15 @@ import { replaceFile } from '../base/temporary.ts'
 import { blockBytesOf, blockPath, type FileIndex } from '../derived/bucket-files.ts'
 import { MANIFEST_FILE } from '../derived/manifest.ts'
 import { removeDerived } from '../indexer/staging.ts'
-import { cachePath, hasLedger, lastOf, readPacked, unpack, type Head } from '../ledger/bucket-head.ts'
+import {
+  cachePath,
+  hasLedger,
+  isBucketView,
+  lastOf,
+  readPacked,
+  unpack,
+  type Head,
+} from '../ledger/bucket-head.ts'
 import type { Download } from '../ledger/fetcher.ts'
 import { isRunId } from '../record/run-id.ts'
 import { mapParallel } from '../s3/parallel.ts'
@@ -41,7 +49,7 @@ export async function carryOut(download: Download, notify: Notify): Promise<unkn
   await store.checkServer()
   switch (download.is) {
     case 'heads':
-      return fetchHeads(store, download.run, notify)
+      return (await isUnchanged(store, download.run)) ? null : fetchHeads(store, download.run, notify)
     case 'chunks':
       return fetchChunks(store, download.dir, download.pos, download.count)
     case 'blocks':
@@ -61,6 +69,18 @@ export async function carryOut(download: Download, notify: Notify): Promise<unkn
         lacking ? 'missing' : null,
       )
   }
+}
+
+/** The runs that this process has asked for. */
+const asked = new Set<string>()
+
+/** A follower asks more often than a job commits, and a head may have half a megabyte. */
+async function isUnchanged(store: RunStore, run: string | null): Promise<boolean> {
+  const dir = join(store.parent, run ?? '')
+  const isRepeated = asked.size === asked.add(dir).size
+  if (!isRepeated || !isRunId(run ?? '') || !isBucketView(dir)) return false
+  const etag = await store.etagOf(HEADS + run)
+  return etag !== null && etag === shownEtag(dir)
 }
 
 /** @param wanted A run ID or `latest`; null for all. @returns The ID of the newest run, for `latest`. */

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { isBucketDir } from '../base/bucket-dir.ts'
-import { monotonicMs } from '../base/clock.ts'
+import { monotonicMs, wallMs } from '../base/clock.ts'
 import { isUnavailable, messageOf } from '../base/errors.ts'
 import { isBucketView } from './bucket-head.ts'
 import { Fetcher, NotFetched, type Download } from './fetcher.ts'
@@ -17,6 +17,11 @@ export class Source {
 
   /** Updates the runs, unless that was just done. @param _run A run ID or `latest`; null for all. */
   refresh(_run: string | null = null): void {}
+
+  /** Until when the view of a run is known to be current. Later silence proves nothing. */
+  knownAt(_run: string): number {
+    return wallMs()
+  }
 
   /** This process has updated the run by itself, and goes on with that state. */
   trust(_run: string): void {}
@@ -42,6 +47,8 @@ class BucketSource extends Source {
   readonly #fetcher = new Fetcher()
   /** When each thing may be refreshed again. '' stands for all runs. */
   readonly #freshUntil = new Map<string, number>()
+  /** When the last successful refresh of each began. */
+  readonly #askedAt = new Map<string, number>()
   #gathered: Download[] | null = null
 
   constructor(parent: string, patienceMs: number) {
@@ -55,6 +62,12 @@ class BucketSource extends Source {
     // A process that lists all runs would otherwise ask for each of them as it reads them.
     const wanted = this.#freshUntil.has('') ? null : run
     this.#renew(wanted ?? '', { is: 'heads', parent: this.#parent, run: wanted })
+  }
+
+  override knownAt(run: string): number {
+    const at = Math.max(this.#askedAt.get(run) ?? 0, this.#askedAt.get('') ?? 0)
+    // A process that has never asked here has updated the view by itself.
+    return at > 0 || this.fault !== '' ? at : wallMs()
   }
 
   override trust(run: string): void {
@@ -114,12 +127,13 @@ class BucketSource extends Source {
   /** A reader that cannot wait goes on with its cached view. */
   #renew(key: string, wanted: Download): void {
     if (this.#isFresh(key)) return
-    const begun = monotonicMs()
+    const [begun, askedAt] = [monotonicMs(), wallMs()]
     const rest = (ms: number, fault: string): void => {
       this.fault = fault
       this.#freshUntil.set(key, monotonicMs() + ms)
     }
     const accept = (found: unknown): void => {
+      this.#askedAt.set(typeof found === 'string' ? found : key, askedAt)
       const isLong = this.#patienceMs === Infinity
       rest(Math.max(REFRESH_MS, isLong ? (monotonicMs() - begun) / REFRESH_SHARE : 0), '')
       if (typeof found === 'string') this.#freshUntil.set(found, this.#freshUntil.get(key) ?? 0)

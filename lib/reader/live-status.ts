@@ -5,6 +5,7 @@ import { BUCKET_SILENT_MS } from '../base/limits.ts'
 import { processAlive } from '../base/platform.ts'
 import { isHeld, isNetwork } from '../ledger/index.ts'
 import { readStatus } from '../ledger/run-directory.ts'
+import { sourceOfRun } from '../ledger/source.ts'
 import { SILENT_AFTER_MS, WATCH_GIVE_UP_NODES_MS } from './limits.ts'
 import { fencePath } from '../lock/meeting.ts'
 import { incompleteWarning, isCopy, warnIncomplete, whyIncomplete } from '../query/copy.ts'
@@ -82,7 +83,8 @@ export function lookAt(found: FoundRun, picture = readStatus(found.dir)): ShownS
 /** Its processes are on another machine, or were, so only its commits tell whether it lives. */
 function inBucket(found: FoundRun, status: RunStatus & Pick<ShownStatus, 'findings'>): ShownStatus {
   const seen = { ...status, processes: status.processes.map((one) => ({ ...one, alive: null })) }
-  if (status.state === 'ended' || wallMs() - (status.bucket?.heardAt ?? 0) < BUCKET_SILENT_MS) return seen
+  const silentMs = sourceOfRun(found.dir).knownAt(found.run) - (status.bucket?.heardAt ?? -Infinity)
+  if (status.state === 'ended' || silentMs < BUCKET_SILENT_MS) return seen
   const members = status.members.map((one) => one.state === 'live' ? { ...one, state: 'gone' } : one)
   const health = { ...GOOD_HEALTH, ...status.health, lag: null, stragglers: [], hang: null }
   const remedy = `rankzero sync ${found.run} --dir ${status.bucket?.url}`

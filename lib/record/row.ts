@@ -23,7 +23,7 @@ export interface Row {
 }
 
 /** From here on whole numbers have an exponent. Below, they are written as they always were. */
-const EXPONENT_FROM = 1e17
+export const EXPONENT_FROM = 1e17
 
 /**
  * JSON of a flat object in which each number is read as the double that it is. JSON.stringify loses -0, and

@@ -206,3 +206,18 @@ it('serves the cached dashboard while the bucket is stalled', async (context) =>
   await expect.poll(() => ask('/api/runs')).not.toHaveProperty('cached')
   expect(await (await chart()).text()).toContain('"length":5')
 })
+
+it('follows a healthy run through a slow request', async (context) => {
+  const site = siteOf(context)
+  const [machine, laptop] = [await site.machine(), await site.reader()]
+  const job = machine.begin(['run.log({"loss": 1})', `wait_for("${site.stop}")`])
+  await site.awaitStep(0)
+  const follower = laptop.start(['export', ...(await site.runs()), '--follow'])
+  await printed(follower, '"row"')
+  let requests = 0
+  laptop.proxy.before = ({ line }) => line.includes('.heads/') && ++requests === 1 && sleep(7000)
+  await expect.poll(() => requests, { timeout: 120_000 }).toBeGreaterThan(3)
+  writeFileSync(site.stop, '')
+  expect((await follower.ended).stdout).toContain('"status":"finished"')
+  await job.ended
+})

@@ -1,21 +1,37 @@
 /** `rankzero export --follow`: one JSON line per event. */
-import { once } from 'node:events'
 import { say } from '../../base/terminal.ts'
 import type { RunEvent } from '../../query/follow/events.ts'
 import type { FoundRun } from '../../reader/find-run.ts'
 import { followRun, type FollowOptions } from '../../reader/follow.ts'
 import { jsonNumber } from '../../record/index.ts'
-import { jsonLine } from '../../record/row.ts'
+import { EXPONENT_FROM, jsonLine } from '../../record/row.ts'
+import { streamSink } from '../io/sink.ts'
 
 export async function printEvents(found: FoundRun, options: FollowOptions): Promise<void> {
-  for await (const event of followRun(found, options, (what) => say(`damaged: ${what}`))) {
-    if (!process.stdout.write(`${lineOf(event)}\n`)) await once(process.stdout, 'drain')
+  const sink = streamSink(process.stdout)
+  let flush: NodeJS.Immediate | undefined
+  try {
+    for await (const event of followRun(found, options, (what) => say(`damaged: ${what}`))) {
+      // Lines are collected only until the follower pauses.
+      flush ??= setImmediate(() => {
+        flush = undefined
+        sink.end().catch(() => {})
+      })
+      await sink.write(`${lineOf(event)}\n`)
+    }
+  } finally {
+    await sink.end()
   }
 }
 
+const isPlain = (cell: unknown): boolean =>
+  typeof cell === 'number'
+    ? Math.abs(cell) < EXPONENT_FROM && !Object.is(cell, -0)
+    : typeof cell !== 'object' || cell === null
+
 /** A row is written as by `export`, which keeps NaN, -0 and large integers exact. */
 function lineOf(event: RunEvent): string {
-  if (event.type !== 'row') return JSON.stringify(event)
+  if (event.type !== 'row' || Object.values(event.row).every(isPlain)) return JSON.stringify(event)
   const cells = Object.entries(event.row).map(
     ([name, cell]) => [name, typeof cell === 'number' ? jsonNumber(cell) : cell] as const,
   )
