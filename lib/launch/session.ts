@@ -127,7 +127,9 @@ export async function openSession({ signal, ...options }: SessionOptions = {}): 
           Object.assign(session, { id: result.id, dir: resolve(session.dir, '..', result.id) })
         return result
       })),
-    [Symbol.asyncDispose]: async () => void (await session.end()),
+    [Symbol.asyncDispose]: async () => {
+      await session.end()
+    },
   }
   return session
 }

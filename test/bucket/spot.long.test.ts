@@ -71,7 +71,8 @@ it('survives five preemptions and a throttled resume', { timeout: 600_000 }, asy
   const rows = (prefix: string) =>
     nodes.read<{ step: number; value: number }>(`export --metric loss --dir s3://lab/${prefix}`, 2)
   const [whole] = await nodes.ok(...start(0, '', 'whole'))
-  for (const { stdout } of resumed) expect(stdout).toContain(`from 41 ${/weights \w+/.exec(whole!.stdout)}`)
+  for (const { stdout } of resumed)
+    expect(stdout).toContain(`from 41 ${/weights \w+/.exec(whole!.stdout)![0]}`)
   const losses = (await rows('whole')).map(({ step, value }) => ({ step, value }))
   expect(losses).toHaveLength(60)
   expect(await rows('runs')).toMatchObject(losses)

@@ -54,9 +54,9 @@ describe('session.run()', () => {
     ['an exception', `${ON_RANK_1}\n1 / 0`, 'failed', /"ZeroDivisionError"/],
     ['a killed worker', `${ON_RANK_1}\nos.kill(os.getpid(), 9)`, 'failed', /"SIGKILL"/],
     ['much output', `${INIT}\nfor i in range(10_000 * run.rank): print(i, "x" * 100)`, 'finished', /\[\]/],
-    ['Ctrl-C', READY, 'killed', /\] KeyboardInterrupt/],
+    ['Ctrl-C', READY, 'killed', /0–1: KeyboardInterrupt/],
   ])('ends like --nproc after %s', async (_, code, status, result) => {
-    const seen = []
+    const seen: object[] = []
     for (const launch of LAUNCHERS) {
       const place = newPlace(code)
       const job = launch(place)
@@ -143,7 +143,8 @@ it('names the run that the script has resumed, and can abort a wait for the key'
     `await session.run(train)
     const signal = AbortSignal.timeout(2000)
     const holder = await openSession({ key: 'held', dir: 'other' })
-    await openSession({ key: 'held', dir: 'other', onCollision: 'wait', signal }).catch(({ name }) => console.log(name))
+    await openSession({ key: 'held', dir: 'other', onCollision: 'wait', signal })
+      .catch(({ name }) => console.log(name))
     await Promise.all([session.end(), holder.end()])
     const next = await openSession()
     await next.run(train)

@@ -276,7 +276,8 @@ export class Artifacts {
 
   /** The records of two processes may arrive in either order. */
   private precedeLaterCalls(piece: Piece): void {
-    for (const group of [...this.active]) {
+    const groups = [...this.active]
+    for (const group of groups) {
       const [first] = group.pieces.values()
       if (first?.said.name !== piece.said.name || !wasCalledBefore(piece, first)) continue
       if (group.pieces.get(piece.rank)?.member === piece.member) continue
