@@ -117,6 +117,7 @@ describe('what README and guide say is what the code says', () => {
     `waits for them once, for at most ${seconds(limits.ID_WAIT_MS)}`,
     `normally the last ${limits.DRAIN_INTERVAL_MS} ms, or up to ${seconds(limits.FLUSH_MS_MAX)} in`,
     `adds up to ${seconds(limits.NETWORK_COMMIT_MS)}`,
+    `warns after ${seconds(limits.HEAD_WARNING_MS)}`,
     `SIGTERM and, ${seconds(limits.STOP_GRACE_MS)} later, SIGKILL`,
   ]
 

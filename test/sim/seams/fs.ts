@@ -179,3 +179,6 @@ export const readlinkSync = (path: string): never => { throw new SystemError('EI
 export const realpathSync = (path: string): string => path
 export const utimesSync = (): void => {}
 export { constants, createReadStream, createWriteStream } from 'node:fs'
+
+/** No simulated process reads the time of a file that it keeps open. */
+export const futimesSync = (): void => {}
