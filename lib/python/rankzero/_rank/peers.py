@@ -10,7 +10,7 @@ from typing import Any, Callable, Dict, Mapping, Optional
 
 from .._base.digest import digest_of
 from .._base.limits import HEAD_WAIT_MS, JOB_LOG_POLL_MS
-from .._base.process import Facts
+from .._base.process import Facts, proc_file
 from .claim import master_of
 from .detect import Identity, identify, parse_owner
 from .job import trial_base
@@ -102,14 +102,7 @@ def _head_run(path: str, scope: str, waits: bool, own: str) -> Optional[str]:
 
 
 def _is_own_host(host: str) -> bool:
-    import socket  # Launchers make this unnecessary.
-
+    """Knows its name and IPv4 addresses. If that hides the head node, the supervisor notices its rank 0."""
     if host.split(".", maxsplit=1)[0] == os.uname().nodename.split(".")[0]:
         return True
-    try:
-        family, _, _, _, address = socket.getaddrinfo(host, 0, flags=socket.AI_NUMERICHOST)[0]
-        with socket.socket(family) as probe:
-            probe.bind(address)
-    except (OSError, ValueError):
-        return False
-    return True
+    return host in re.findall(r"-- (\S+)\n\s+/32 host LOCAL", proc_file("net/fib_trie"))
