@@ -220,6 +220,7 @@ it('keeps the console output of each role apart, also when the script chooses th
   expect(place.runs()).toHaveLength(1)
   const log = (name: string): string =>
     readFileSync(join(place.dir, place.runs()[0]!, 'console', name), 'utf8')
-  expect([log('rank-0.log'), log('role-eval/rank-0.log')]).toEqual(['False None\nTrue 1\n', 'True None\n'])
+  expect(log('rank-0.log')).toMatch(/^False None\nrankzero: resuming run .*\nTrue 1\n$/)
+  expect(log('role-eval/rank-0.log')).toBe('True None\n')
   expect(await printed(place.run(['console', '--role', 'eval']))).toMatch(/^eval.*: True None$/)
 }, 120_000)
