@@ -9,7 +9,7 @@ import {
   type LoggedClaim,
   type NodeLine,
 } from '../journal/job-runs.ts'
-import type { Env } from '../rank/index.ts'
+import type { Env, JobEvent, RunClaim } from '../rank/index.ts'
 import { JOB_LOG_POLL_MS, STEP_WAIT_MS } from './limits.ts'
 
 export const UNDECIDED =
@@ -28,10 +28,22 @@ export function hasMissedLaunch(path: string, mine: LoggedClaim, events: readonl
   return lines.some(({ rank, pid }) => rank === mine.rank && !known.has(pid))
 }
 
-/** A first step on all nodes has nothing to agree on, so it never waits for the shared directory. */
-export function needsDecision(env: Env, { step }: LoggedClaim, events: readonly JobLine[]): boolean {
-  const isOnAllNodes = env.SLURM_STEP_NUM_NODES === env.SLURM_JOB_NUM_NODES
-  return Boolean(step) && (step !== '0' || !isOnAllNodes || events.some((event) => 'decided' in event))
+/**
+ * A first step on all nodes has nothing to agree on, unless another step has reached this node before it.
+ * Later claims do not count, because the ranks of a node wait for their first one to ask.
+ */
+export function needsDecision(
+  env: Env,
+  { step }: RunClaim,
+  launchId: string,
+  events: readonly JobEvent[],
+): boolean {
+  if (step !== '0' || env.SLURM_STEP_NUM_NODES !== env.SLURM_JOB_NUM_NODES) return Boolean(step)
+  for (const claim of events.filter((event) => 'home' in event)) {
+    if (claim.claim === launchId) break
+    if (claim.step && claim.step !== step) return true
+  }
+  return false
 }
 
 /** The first rank on each node asks. Returns false to that rank if there is no answer. */

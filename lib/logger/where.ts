@@ -200,7 +200,9 @@ function decide({ env, say }: Caller, path: string, claim: LoggedClaim): Placeme
   const isLogged = events.some((event) => 'home' in event && event.claim === claim.claim)
   const alone = present(place(isLogged ? events : [...events, mine]).get(claim.claim), 'each claim is placed')
   if (!isLogged || alone.verdict === 'key') return alone
-  if (!needsDecision(env, claim, events) && !hasMissedLaunch(path, claim, events)) return alone
+  if (!needsDecision(env, claim, alone.launchId, events) && !hasMissedLaunch(path, claim, events)) {
+    return alone
+  }
   if (!awaitDecision(env, path, claim, alone.launchId) && claim.step !== '0') {
     say(claim.step ? UNDECIDED : UNANSWERED)
   }

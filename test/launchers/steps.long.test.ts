@@ -23,6 +23,28 @@ it.for([
   await nodes.expectRuns(...names.split('').map((name) => training(name, alone.includes(name) ? ALONE : {})))
 })
 
+it('keeps the first step whole if it reaches a node while a later step is being decided', async (context) => {
+  const nodes = await TwoNodes.make(context)
+  const held = nodes.write(
+    'held',
+    `#!/bin/sh
+    case $2 in --step=*)
+      cd ${nodes.place.root} && touch asked-$SLURM_STEP_ID
+      until [ -e asked-0 -o -e arrived-a-0-1 ]; do sleep 0.05; done
+    esac
+    exec env -u RANKZERO_CLI rankzero "$@"`,
+  )
+  nodes.write(
+    'stages.sh',
+    `export RANKZERO_CLI=${held}
+    ${BOTH} a --late 1 --after asked-1 &
+    until [ -e arrived-a-0-0 ]; do sleep 0.05; done
+    ${BOTH} b --late 0; wait`,
+  )
+  await nodes.ok(await nodes.inSlurm('rankzero run -- bash stages.sh'))
+  await nodes.expectRuns(training('a'), training('b'))
+})
+
 it('decides for the Node client too', async (context) => {
   const nodes = await TwoNodes.make(context)
   nodes.write(

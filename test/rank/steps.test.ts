@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest'
+import { needsDecision } from '../../lib/logger/decision.ts'
 import { identify, startOf, stepOf, unexplainedConflicts } from '../../lib/rank/index.ts'
-import { byHand, byMpirun, byTorchrun, FACTS, HOME } from './job-log.ts'
+import { byHand, byMpirun, byTorchrun, FACTS, HOME, JobLog } from './job-log.ts'
 import { faultsOf, generate } from './scripts.ts'
 import { nodesOfSteps, simulate } from './simulate.ts'
 
@@ -40,6 +41,24 @@ it.each([
     return [...new Set(ranks.map(({ base }) => base))].join()
   })
   expect([first, failed!.length, failed === HOME, retry === failed]).toEqual([HOME, 32, false, isContinued])
+})
+
+it.each([
+  ['0 0', [false, false]],
+  ['1 0 0', [true, true]],
+  ['0 1 0', [false, false]],
+  ['0 0 1', [false, false]],
+])('the ranks of step 0 on a node all wait for a decision, or none does: steps %s', (order, waits) => {
+  const log = new JobLog()
+  const ranks = order.split(' ').map((step, n) => {
+    const env = { ...task(n, 4, 2, Number(step)), SLURM_JOB_NUM_NODES: '2' }
+    return { env, step, ...log.init({ env, step }, false) }
+  })
+  const claims = log.events.filter((event) => 'home' in event)
+  const answers = ranks.flatMap(({ env, step, launchId }, n) =>
+    step === '0' ? needsDecision(env, claims[n]!, launchId, log.events) : [],
+  )
+  expect(answers).toEqual(waits)
 })
 
 it.each([

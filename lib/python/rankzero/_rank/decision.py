@@ -3,6 +3,7 @@
 import json
 import time
 from contextlib import suppress
+from itertools import takewhile
 from typing import Any, Mapping, Sequence
 
 from .._base.bounded_io import ask
@@ -28,9 +29,14 @@ def has_missed_launch(path: str, mine: Mapping[str, Any], events: Sequence[Mappi
     return any(one.get("rank") == mine["rank"] and one["pid"] not in known for one in lines)
 
 
-def needs_decision(env: Mapping[str, str], step: str, events: Sequence[Mapping[str, Any]]) -> bool:
-    is_on_all_nodes = env.get("SLURM_STEP_NUM_NODES") == env.get("SLURM_JOB_NUM_NODES")
-    return bool(step) and (step != "0" or not is_on_all_nodes or any("decided" in one for one in events))
+def needs_decision(
+    env: Mapping[str, str], step: str, launch_id: str, events: Sequence[Mapping[str, Any]]
+) -> bool:
+    if step != "0" or env.get("SLURM_STEP_NUM_NODES") != env.get("SLURM_JOB_NUM_NODES"):
+        return bool(step)
+    claims = (event for event in events if "home" in event)
+    earlier = takewhile(lambda claim: claim["claim"] != launch_id, claims)
+    return any(claim.get("step") not in (None, "", step) for claim in earlier)
 
 
 def await_decision(env: Mapping[str, str], path: str, claim: Mapping[str, Any], launch_id: str) -> bool:

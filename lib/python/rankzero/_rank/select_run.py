@@ -221,7 +221,8 @@ def _decide(env: Mapping[str, str], path: str, claim: Dict[str, Any]) -> Placeme
     alone = place(events if is_logged else [*events, mine])[claim["claim"]]
     if not is_logged or alone.verdict == "key":
         return alone
-    if not needs_decision(env, claim["step"], events) and not has_missed_launch(path, claim, events):
+    is_shared = needs_decision(env, claim["step"], alone.launch_id, events)
+    if not is_shared and not has_missed_launch(path, claim, events):
         return alone
     if not await_decision(env, path, claim, alone.launch_id) and claim["step"] != "0":
         say_line(claim["rank"], UNDECIDED if claim["step"] else UNANSWERED)
