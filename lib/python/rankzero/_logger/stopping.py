@@ -70,7 +70,9 @@ def should_stop(flag: Optional[StopFlag], world_size: int, agree: Optional[Agree
 def _on_any_rank(own: bool) -> Any:
     torch: Any = sys.modules["torch"]
     count = torch.tensor([int(own)], dtype=torch.int32, device=_collective_device(torch))
-    torch.distributed.all_reduce(count)
+    # PyTorch 2.5 also creates a context on the current GPU, which is GPU 0 without set_device().
+    with torch.cuda.device_of(count):
+        torch.distributed.all_reduce(count)
     return count.item()
 
 
