@@ -126,4 +126,5 @@ def main():
     print("%d journals read" % len(golden["vectors"]))
 
 
-main()
+if __name__ == "__main__":
+    main()
