@@ -35,6 +35,7 @@ import type { Artifact } from '../../lib/logger/types.ts'
 import type { ArtifactSaid } from '../../lib/record/artifact.ts'
 import { Kind, type Origin } from '../../lib/record/index.ts'
 import type { Session } from '../../lib/session/index.ts'
+import type { Notes } from '../../lib/state/types.ts'
 import { RUN } from '../bucket/memory-machine.ts'
 import { MemoryStore } from '../bucket/memory-store.ts'
 import { scratch } from '../journal/helpers.ts'
@@ -172,6 +173,17 @@ export class World {
     this.#tasks.clear()
     this.#jobs++
     this.ranks = this.#launch(head, other)
+  }
+
+  /** Ends the job in order, and returns the versions that its ledger records. */
+  async finish(): Promise<Notes['version'][]> {
+    this.endProcesses()
+    this.#aggregator ??= this.#openAggregator(this.ranks[0].machine)
+    await this.until(this.#aggregator.versions.finish())
+    await this.pass(10_000)
+    return this.#desk.ledger.list.flatMap((entry) =>
+      entry.type === 'note' && entry.kind === 'version' ? (entry.body as Notes['version']) : [],
+    )
   }
 
   /** Kills the job, and starts the aggregator of `rankzero sync` on a new machine. */
