@@ -242,3 +242,9 @@ class DefineMetricTest(WandbTest):
                 self.assertEqual(summary["val"], {"loss": {"min": 1}})
                 expected = {"val.*": ("min", None), "val/loss": ("min", None), "top*": ("max", None)}
                 self.assertEqual(declared, {**expected, "acc": (None, "train/y")})
+
+    def test_an_axis_gets_its_nested_name_when_it_is_first_logged(self):
+        run = self.start()
+        run.define_metric("acc", step_metric="train.y")
+        run.log({"acc": 1, "train": {"y": 2}})
+        self.assertEqual(self.declared(), {"acc": (None, "train/y")})
