@@ -1,4 +1,4 @@
-"""Metric values, names and steps, as described in docs/reference/logging.md and rows.md."""
+"""Metric values, names and steps, as described in docs/reference/logging.md."""
 
 import json
 import math
