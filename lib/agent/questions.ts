@@ -9,6 +9,8 @@ import type { Feed } from './feed.ts'
 export class Questions {
   readonly #feeds: ReadonlyMap<string, Feed>
   readonly #open = new Map<string, { file: AnswerFile; origin: Feed['origin'] }>()
+  /** The questions of `use()` whose node's earlier calls have all been read. */
+  readonly #ready = new WeakSet<Question>()
 
   constructor(feeds: ReadonlyMap<string, Feed>) {
     this.#feeds = feeds
@@ -21,8 +23,30 @@ export class Questions {
 
   get pending(): Addressed<Question>[] {
     return [...this.#open].flatMap(([instance, { file }]) =>
-      [...file.questions.values()].map((question) => ({ ...question, instance })),
+      [...file.questions.values()]
+        .filter((question) => isCall(question) || this.#ready.has(question))
+        .map((question) => ({ ...question, instance })),
     )
+  }
+
+  /**
+   * Reads all files, and returns whether there is a new question.
+   * @param lookAgain Returns the node's processes, including those that have just started.
+   */
+  scan(feeds: readonly Feed[], lookAgain: () => readonly Feed[], isConnected: boolean): boolean {
+    const hasNews = feeds.map((feed) => this.read(feed)).includes(true)
+    const questions = () => [...this.#open.values()].flatMap(({ file }) => [...file.questions.values()])
+    const uses = questions().filter((question) => !isCall(question) && !this.#ready.has(question))
+    if (uses.length === 0) return hasNews
+    // A call that precedes a `use()` may have been made after its file was read.
+    for (const feed of lookAgain()) this.read(feed)
+    for (const question of uses) this.#ready.add(question)
+    if (isConnected || questions().some(isCall)) return true
+    for (const { file } of this.#open.values()) {
+      for (const { ask } of uses.filter((question) => file.questions.has(question.ask)))
+        attempt(() => file.add({ to: ask, isProvisional: true, isAlone: true }))
+    }
+    return true
   }
 
   /** Returns whether the process has a new question. */
@@ -38,7 +62,8 @@ export class Questions {
   onAnswers(answers: readonly Addressed<Answer>[]): void {
     for (const { instance, ...answer } of answers) {
       const file = this.#open.get(instance)?.file
-      const isKnown = answer.isProvisional && file?.answers.get(answer.to)?.version === answer.version
+      const last = file?.answers.get(answer.to)
+      const isKnown = answer.isProvisional && last && !last.isAlone && last.version === answer.version
       if (file?.questions.has(answer.to) && !isKnown) attempt(() => file.add(answer))
     }
     for (const { file } of this.#open.values()) {
@@ -65,6 +90,8 @@ export class Questions {
     this.#open.clear()
   }
 }
+
+const isCall = ({ ask }: Question): boolean => typeof ask === 'number'
 
 /** If shared memory is full, the process reports that it has got no answer. */
 function attempt(work: () => unknown): boolean {

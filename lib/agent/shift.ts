@@ -328,7 +328,8 @@ export class Shift {
     this.#job.publishLog()
     this.#seeker.run = this.#owned().findLast(({ origin }) => origin.run !== null)?.origin.run ?? null
     this.#uplink.seek(now)
-    if (this.#owned().map((feed) => this.#questions.read(feed)).includes(true)) this.#uplink.beatNow(now)
+    const lookAgain = (): Feed[] => (this.#takeIn(), this.#owned())
+    if (this.#questions.scan(this.#owned(), lookAgain, this.#uplink.core.live)) this.#uplink.beatNow(now)
     this.#uplink.tick(now)
     const { core } = this.#uplink
     const wanted = this.#owned().filter((feed) =>

@@ -1,9 +1,11 @@
 /** Answers `wait()` and `use()` for the processes of all nodes (journal/answers.ts). */
+import { isExact } from '../artifact/core-names.ts'
 import { ANSWER_SILENCE_MS } from '../artifact/limits.ts'
 import { monotonicMs } from '../base/clock.ts'
 import type { Entry } from '../ledger/index.ts'
 import type { Addressed, Answer, Question } from '../record/answers.ts'
 import type { OpenCall } from '../state/metadata/artifacts.ts'
+import { EarlierCalls, type ReportedCall } from './earlier-calls.ts'
 import { LONE_SHARD_MS, OTHER_SHARDS_MS } from './limits.ts'
 import type { Part } from './part.ts'
 import type { Versions, VersionsOptions } from './versions.ts'
@@ -11,13 +13,23 @@ import type { Versions, VersionsOptions } from './versions.ts'
 type Result = Omit<Answer, 'to'>
 type Send = (answers: Addressed<Answer>[]) => void
 
-/** The open questions of one process, each with the time at which it was first received. */
+interface Open {
+  question: Question
+  /** When it was first received. */
+  since: number
+  /** For a `use()`. */
+  earlier?: EarlierCalls
+}
+
+/** The open questions of one process. */
 interface Requester {
-  questions: Map<Question['ask'], { question: Question; since: number }>
+  questions: Map<Question['ask'], Open>
   send: Send
 }
 
 const NO_NUMBER = 'the bucket has not assigned a version number yet, so wait() returns a digest reference'
+
+const STORING: Result = { isProvisional: true, warning: 'a version that the job has logged is being stored' }
 
 const notStored = (why: string): Result => ({
   version: null,
@@ -44,13 +56,18 @@ export class Answers implements Part {
    */
   ask(questions: readonly Addressed<Question>[], isStoring: boolean, send: Send): Addressed<Answer>[] {
     const [now, requesters] = [monotonicMs(), new Map<string, Requester>()]
+    const [calls, uses]: [ReportedCall[], Open[]] = [[], []]
     if (isStoring) this.#storingAt = now
     for (const { instance, ...question } of questions) {
       const requester: Requester = requesters.get(instance) ?? { questions: new Map(), send }
-      const since = this.#requesters.get(instance)?.questions.get(question.ask)?.since ?? now
+      const open = this.#requesters.get(instance)?.questions.get(question.ask) ?? { question, since: now }
       requesters.set(instance, requester)
-      requester.questions.set(question.ask, { question, since })
+      requester.questions.set(question.ask, open)
+      if (typeof question.ask === 'number') calls.push({ instance, serial: question.ask, since: open.since })
+      else uses.push(open)
     }
+    for (const open of uses)
+      open.earlier ??= new EarlierCalls(open.question.reference ?? '', calls, this.#run.state.artifacts)
     for (const [instance, requester] of requesters) this.#requesters.set(instance, requester)
     return this.#answer(requesters)
   }
@@ -86,11 +103,9 @@ export class Answers implements Part {
   #answer(requesters: ReadonlyMap<string, Requester>): Addressed<Answer>[] {
     const answers: Addressed<Answer>[] = []
     for (const [instance, { questions }] of requesters) {
-      for (const [to, { question, since }] of questions) {
+      for (const [to, open] of questions) {
         const result =
-          typeof to === 'number'
-            ? this.#resultOf(instance, to, since)
-            : this.#versions.resolve(instance, question)
+          typeof to === 'number' ? this.#resultOf(instance, to, open.since) : this.#resolve(instance, open)
         if (result === null) continue
         answers.push({ ...result, to, instance })
         if (!result.isProvisional) questions.delete(to)
@@ -98,6 +113,23 @@ export class Answers implements Part {
       if (questions.size === 0) this.#requesters.delete(instance)
     }
     return answers
+  }
+
+  #resolve(instance: string, { question, earlier }: Open): Result | null {
+    const versions = this.#versions
+    const { isWaiting, stalled } =
+      earlier?.check({
+        artifacts: this.#run.state.artifacts,
+        storingAt: this.#storingAt,
+        isUncommitted: (call) => versions.isUncommitted(call),
+      }) ?? {}
+    if (isWaiting && !this.#isOver) {
+      const found = isExact(question.reference ?? '') ? versions.resolve(instance, question) : null
+      return found?.version ? found : STORING
+    }
+    const result = versions.resolve(instance, question)
+    if (result === null || stalled === undefined) return result
+    return { ...result, stalled: `the files that rank ${stalled.rank} has logged are not in the store` }
   }
 
   /** Null while the call may still get a version soon. */

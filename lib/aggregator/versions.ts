@@ -62,6 +62,8 @@ export class Versions implements Part {
   /** Set when a stored part turned out to be unusable, which makes its version due again. */
   #hasRejected = false
   #registry: Registry | null = null
+  /** The digests of the manifest and of the files of the version that `resolve` found last. */
+  #content: [string, string] | undefined
   /** How often a file that is read from here has given a sign: who waits sees that it goes on. */
   signs = 0
   #retryAt = -Infinity
@@ -130,19 +132,30 @@ export class Versions implements Part {
   resolve(instance: string, { reference = '', project }: Question): Omit<Answer, 'to'> | null {
     const { state, session } = this.#options
     if (this.#bucket !== null) {
-      const isDue = state.artifacts.due(false).some((due) => !this.#tryAt.has(attemptId(due)))
-      const isKnown = state.roster.get(instance) !== undefined || session.closing
-      return isKnown && !(isDue && this.#fault === '' && !session.isChanging) ? this.#bucket.answer() : null
+      return state.roster.get(instance) !== undefined || session.closing ? this.#bucket.answer() : null
     }
     try {
       const registry = hasRegistry(this.#parent) ? this.#registry ??= openRegistry(this.#parent) : null
       const found = registry?.find(reference, project)
       if (!registry || !found) return { version: null }
-      return { version: referenceOf(found), content: digestOfFiles(registry.files(found)) }
+      // All ranks ask for the same version.
+      if (this.#content?.[0] !== found.digest) {
+        this.#content = [found.digest, digestOfFiles(registry.files(found))]
+      }
+      return { version: referenceOf(found), content: this.#content[1] }
     } catch (error) {
       const isInvalid = error instanceof RankzeroError && error.code === 'USAGE'
       return { ...isInvalid && { version: null }, warning: messageOf(error) }
     }
+  }
+
+  /** False once an open call waits only for its number, or for files that no process will send. */
+  isUncommitted({ member, seq }: Piece): boolean {
+    const { state, uploader } = this.#options
+    const id = `${member.instance} ${seq}`
+    if (uploader?.numbers.referenceOf(id, false) !== undefined) return false
+    if (!member.hasEnded) return true
+    return state.artifacts.due(false).some((due) => due.calls.includes(id) && !this.#tryAt.has(attemptId(due)))
   }
 
   /** Whether the version has all files of this part. */

@@ -1,9 +1,8 @@
-/** Lets the aggregator resolve a reference for a node that may not share the run's directory. */
-import { sleepSync } from '../base/clock.ts'
-import { RankzeroError } from '../base/errors.ts'
+/** The questions of `use()` in a runs directory. Each generator yields the time (ms) to sleep. */
+import { messageOf, RankzeroError } from '../base/errors.ts'
 import { AnswerFile } from '../journal/answers.ts'
 import { digestOfFiles } from './core-files.ts'
-import { AGGREGATOR_ABSENT_MS, ARTIFACT_WAIT_MS } from './limits.ts'
+import { AGGREGATOR_ABSENT_MS, ANSWER_POLL_MS, ARTIFACT_WAIT_MS } from './limits.ts'
 import { NO_AGGREGATOR, StallTimeout } from './stall-timeout.ts'
 import { openRegistry } from './registry.ts'
 
@@ -13,16 +12,54 @@ export interface Wanted {
   project: string | undefined
 }
 
+/** Waits until the versions that the job has logged are in the store that this node shares with its run. */
+export function* awaitEarlierCalls(
+  { reference, project }: Wanted,
+  journal: string,
+): Generator<number, string> {
+  const timeout = Object.assign(new StallTimeout(reference), { state: NO_AGGREGATOR })
+  let file: AnswerFile | undefined
+  try {
+    file = new AnswerFile(journal)
+    for (const ask = file.ask(reference, project); ; yield ANSWER_POLL_MS) {
+      const answer = ask()
+      if (answer?.isAlone) break
+      if (answer !== undefined && !answer.isProvisional) {
+        if (answer.stalled) timeout.warn(answer.stalled)
+        break
+      }
+      if (file.isOver || file.silentMs >= AGGREGATOR_ABSENT_MS) {
+        timeout.warn(NO_AGGREGATOR.why)
+        break
+      }
+      if (answer !== undefined) timeout.follow(answer, file)
+      timeout.check()
+    }
+  } catch (error) {
+    // The store is readable even if shared memory is full, or the aggregator cannot answer.
+    timeout.warn(error instanceof RankzeroError ? timeout.state.why : messageOf(error))
+  } finally {
+    file?.close()
+  }
+  return reference
+}
+
 /**
+ * Lets the aggregator resolve a reference for a node that may not share the run's directory.
  * Returns the reference to look up in this node's store, or '' if the head node has no such version.
  * @throws RankzeroError UNAVAILABLE if that is unknown, or this node lacks the version; USAGE.
  */
-export function askHead(wanted: Wanted, journal: string): string {
+export function* askHead(wanted: Wanted, journal: string): Generator<number, string> {
   const [{ parent, reference, project }, file] = [wanted, new AnswerFile(journal)]
   const timeout = Object.assign(new StallTimeout(reference), { state: NO_AGGREGATOR })
+  let hasWarned = false
   try {
-    for (let answer = file.ask(reference, project); ; timeout.check(), sleepSync(ARTIFACT_WAIT_MS)) {
-      const { version, content, warning } = answer() ?? {}
+    for (let answer = file.ask(reference, project); ; timeout.check(), yield ARTIFACT_WAIT_MS) {
+      const found = answer()
+      if (found?.isProvisional) timeout.follow(found, file)
+      const { version, content, warning, stalled } = found?.isProvisional ? {} : (found ?? {})
+      if (stalled && !hasWarned) timeout.warn(stalled)
+      hasWarned ||= stalled !== undefined
       if (version === null && warning)
         throw new RankzeroError('USAGE', warning, 'see rankzero artifacts list')
       if (version === null) return ''

@@ -19,6 +19,10 @@ export const digestReference = (name: string, digest: string): string => `${name
 export const digestIn = (reference: string): string | undefined =>
   /^[^:@]+@sha256:([0-9a-f]{64})$/.exec(reference)?.[1]
 
+/** Whether it is a number or a digest, which never comes to mean another version. */
+export const isExact = (reference: string): boolean =>
+  digestIn(reference) !== undefined || /:v?\d+$/.test(reference)
+
 export const referenceOf = (one: { name: string; version: number; digest: string }): string =>
   one.version > UNNUMBERED ? digestReference(one.name, one.digest) : `${one.name}:${one.version}`
 

@@ -8,10 +8,11 @@
 import { chmodSync, existsSync, renameSync, rmSync, statSync, symlinkSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { isBucketDir } from '../base/bucket-dir.ts'
+import { sleepSync } from '../base/clock.ts'
 import { errnoOf, RankzeroError } from '../base/errors.ts'
 import { removeAbandoned, temporaryPath } from '../base/temporary.ts'
 import { sourceOf } from '../ledger/source.ts'
-import { askHead, type Wanted } from './ask-head.ts'
+import { askHead, awaitEarlierCalls, type Wanted } from './ask-head.ts'
 import { referenceOf } from './core-names.ts'
 import { contentPath, storeOf, type Content } from './index.ts'
 import { LAID_OUT } from './laid-out.ts'
@@ -76,7 +77,7 @@ function withVersion<T>(
   const { parent, reference, project } = wanted
   const own = isBucketDir(parent)
     ? String(sourceOf(parent).download({ is: 'version', ...wanted, holder, use: { journal } }))
-    : isRemote && journal !== '' ? askHead(wanted, journal) : reference
+    : journal === '' ? reference : blockOn((isRemote ? askHead : awaitEarlierCalls)(wanted, journal))
   // A store that cannot be read is not an empty one.
   const exists = own !== '' && statSync(join(storeOf(parent), REGISTRY_FILE), { throwIfNoEntry: false })
   const registry = exists ? openRegistry(parent) : null
@@ -89,6 +90,14 @@ function withVersion<T>(
     return work(registry!, version)
   } finally {
     registry?.close()
+  }
+}
+
+function blockOn(waits: Generator<number, string>): string {
+  for (;;) {
+    const next = waits.next()
+    if (next.done === true) return next.value
+    sleepSync(next.value)
   }
 }
 

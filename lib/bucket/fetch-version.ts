@@ -6,7 +6,7 @@
  */
 import { mkdirSync, statSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
-import { digestIn, digestReference } from '../artifact/core-names.ts'
+import { digestIn, digestReference, isExact } from '../artifact/core-names.ts'
 import { resolveReference } from '../artifact/core-projects.ts'
 import { isThere } from '../artifact/index.ts'
 import { ANSWER_POLL_MS, AGGREGATOR_ABSENT_MS, ASSET_SEND_MS } from '../artifact/limits.ts'
@@ -50,8 +50,6 @@ export async function fetchVersion(store: RunStore, wanted: Wanted): Promise<str
     fetch.close()
   }
 }
-
-const isExact = (reference: string): boolean => digestIn(reference) !== undefined || /:v?\d+$/.test(reference)
 
 const isUploading = ({ lost, isIncomplete }: Reservation): boolean => !lost && !isIncomplete
 
@@ -170,7 +168,9 @@ class VersionFetch {
       // The run has ended, or shared memory is full.
     }
     const answer = this.#question?.()
-    if (answer === undefined) return false
+    if (answer?.isProvisional) this.#timeout.follow(answer, this.#answers)
+    if (answer === undefined || answer.isProvisional) return false
+    if (answer.stalled && !this.#job?.stalled) this.#timeout.warn(answer.stalled)
     if (answer.progress !== this.#job?.progress) this.#timeout.reset()
     this.#job = answer
     this.#question = undefined

@@ -329,7 +329,8 @@ export interface Run<Config extends object = Record<string, unknown>> {
    */
   artifact(name: string, path: AssetSource, options?: ArtifactOptions): Artifact
   /**
-   * Records an input of this run, for lineage.
+   * Records an input of this run, for lineage. It waits for the complete versions of that name that the run
+   * has logged earlier on this node.
    * @param reference An artifact version, such as `digits:latest`, or a URI.
    * @returns A directory of read-only links to the files, or null, with a warning, if the version does not
    *   exist.

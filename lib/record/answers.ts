@@ -15,6 +15,10 @@ export interface Answer {
   warning?: string | undefined
   /** A later answer may replace it. */
   isProvisional?: true | undefined
+  /** To `use()`: why the aggregator has stopped waiting for an earlier `artifact()` call. */
+  stalled?: string | undefined
+  /** To `use()`, from the agent: it has no aggregator, and its node has no open `artifact()` call. */
+  isAlone?: true | undefined
   /** To `use()` in a directory: the digest of the version's files. */
   content?: string | undefined
   /** To `use()` in a bucket: the owner of this job's reservations. */

@@ -12,12 +12,12 @@ import { Questions } from '../../lib/agent/questions.ts'
 import { Answers } from '../../lib/aggregator/answers.ts'
 import { Committer } from '../../lib/aggregator/commit.ts'
 import { Versions } from '../../lib/aggregator/versions.ts'
+import { awaitEarlierCalls } from '../../lib/artifact/ask-head.ts'
 import { digestReference } from '../../lib/artifact/core-names.ts'
 import { contentPath, keep } from '../../lib/artifact/index.ts'
 import { collectRemote } from '../../lib/artifact/remote/gc.ts'
 import { completeVersion, offersOf } from '../../lib/artifact/remote/push.ts'
 import { Uploader } from '../../lib/artifact/remote/uploader.ts'
-import { present } from '../../lib/base/assert.ts'
 import { ARTIFACTS_FOLDER } from '../../lib/base/bucket-dir.ts'
 import { sleep } from '../../lib/base/clock.ts'
 import { RankzeroError } from '../../lib/base/errors.ts'
@@ -28,7 +28,6 @@ import { Numbers } from '../../lib/bucket/numbers.ts'
 import { withRegistry } from '../../lib/bucket/registry.ts'
 import { RunStore } from '../../lib/bucket/store.ts'
 import { parseRule } from '../../lib/config/core-rules.ts'
-import { AnswerFile } from '../../lib/journal/answers.ts'
 import type { Entry } from '../../lib/ledger/index.ts'
 import { handleOf } from '../../lib/logger/answers.ts'
 import type { Artifact } from '../../lib/logger/types.ts'
@@ -65,6 +64,8 @@ export interface Save extends Partial<Pick<ArtifactSaid, 'name' | 'step' | 'alia
   /** How long the agent takes to store the file, and then to send its list to the head node. */
   storeMs?: number
   sendMs?: number
+  /** How long the record of the call takes to reach the aggregator. */
+  recordMs?: number
 }
 
 export class World {
@@ -80,6 +81,8 @@ export class World {
   #desk = new Desk()
   #aggregator: { versions: Versions; answers: Answers; committer: Committer; store: RunStore } | null = null
   #restartAt = 0
+  #storingUntil = 0
+  readonly #heldUntil = new Map<Trainer, number>()
   #jobs = 0
   #machines = 0
   /** What the agents have yet to do. Each task is repeated until it returns true. */
@@ -195,12 +198,16 @@ export class World {
 
   /** `run.artifact()` with one file. */
   save({ machine, trainer, journal, calls }: Process, text: string, options: Save = {}): Artifact {
-    const { name = 'ckpt', step = 1, storeMs = 0, sendMs = 0, ...more } = options
+    const { name = 'ckpt', step = 1, storeMs = 0, sendMs = 0, recordMs = 0, ...more } = options
     const repeat = calls.filter((one) => one === `${name} ${step}`).length
     const serial = calls.push(`${name} ${step}`) - 1
     vi.advanceTimersByTime(1)
     const body = { name, type: 'model', step, call: 0, repeat, serial, path: '/ckpt', ...more }
-    this.#desk.take(trainer.say(Kind.artifact, body, Date.now() + machine.skewMs))
+    trainer.say(Kind.artifact, body, Date.now() + machine.skewMs)
+    if (recordMs === 0) this.#desk.take(trainer)
+    else this.#heldUntil.set(trainer, Date.now() + recordMs)
+    // Files that are never stored show no progress.
+    if (storeMs < Infinity) this.#storingUntil = Math.max(this.#storingUntil, Date.now() + storeMs)
 
     const file = keep(machine.parent, Buffer.from(text))
     const path = more.sharded ? `shard-${trainer.origin.rank}` : 'weights'
@@ -237,7 +244,7 @@ export class World {
     } as const
     const exact = await (this.#bucket
       ? fetchVersion(this.store(machine), wanted)
-      : askHead(journal, reference))
+      : follow(awaitEarlierCalls(wanted, journal)))
     return withRegistry(parent, (registry) => {
       const found = exact ? registry.find(exact, PROJECT) : null
       if (found === null) return null
@@ -315,17 +322,25 @@ export class World {
   }
 
   async #tick(): Promise<void> {
-    if (Date.now() < this.#restartAt) return
+    const [feeds, isConnected] = [[...this.#feeds.values()], Date.now() >= this.#restartAt]
+    this.#questions.scan(feeds, () => feeds, isConnected)
+    if (!isConnected) return
     const [desk, questions, head] = [this.#desk, this.#questions, this.ranks[0].machine]
     const { versions, answers, committer, store } = (this.#aggregator ??= this.#openAggregator(head))
     desk.now = Date.now()
     for (const task of this.#tasks) if (await task()) this.#tasks.delete(task)
-    for (const { trainer } of this.#processes) desk.take(trainer)
+    for (const { trainer } of this.#processes)
+      if (Date.now() >= (this.#heldUntil.get(trainer) ?? 0)) desk.take(trainer)
     committer.flush()
     desk.decide()
     versions.tick()
-    for (const feed of this.#feeds.values()) questions.read(feed)
-    questions.onAnswers(answers.ask(questions.pending, false, (late) => questions.onAnswers(late)))
+    const isStoring = Date.now() < this.#storingUntil
+    for (const machine of new Set(this.#processes.map((one) => one.machine))) {
+      const own = questions.pending.filter(({ instance }) =>
+        this.#processes.some((one) => one.machine === machine && one.trainer.instance === instance),
+      )
+      questions.onAnswers(answers.ask(own, isStoring, (late) => questions.onAnswers(late)))
+    }
     if (this.#bucket && head.isUploading) await this.#sendVersions(store).catch(inOutage)
   }
 
@@ -353,11 +368,11 @@ async function diskIdle(): Promise<void> {
   while (process.getActiveResourcesInfo().some((kind) => /^(FSReq|CloseReq|Immediate)/.test(kind)))
 }
 
-/** Like artifact/ask-head.ts, which would block the thread. */
-async function askHead(journal: string, reference: string): Promise<string | null | undefined> {
-  const file = new AnswerFile(journal)
-  const answer = file.ask(reference, PROJECT)
-  while (answer() === undefined) await sleep(TICK_MS)
-  file.close()
-  return present(answer(), 'an answer').version
+/** Like `blockOn` in artifact/use.ts, without blocking the thread. */
+async function follow(waits: Generator<number, string>): Promise<string> {
+  for (;;) {
+    const next = waits.next()
+    if (next.done === true) return next.value
+    await sleep(next.value)
+  }
 }

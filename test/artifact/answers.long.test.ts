@@ -48,7 +48,12 @@ function randomSave(world: World, any: <T>(...from: T[]) => T, unique: string) {
   ]
   // Ranks match their calls by step, so only those that mean one version may share a step.
   const step = any(1, 2) + (by === 'shards' ? 10 : by === 'child' && rank === world.ranks[1] ? 20 : 0)
-  const options = { step, aliases: any([], ['best']), storeMs: any(0, 0, 2000), sendMs: any(0, 0, 2000) }
+  const options = {
+    step,
+    aliases: any([], ['best']),
+    storeMs: any(0, 0, 2000, 20_000),
+    sendMs: any(0, 0, 2000),
+  }
   if (by === 'shards')
     return { ...options, by, text: `${text}0+${text}1`, handles: saveShards(world, text, options) }
   const caller: Process =
@@ -86,8 +91,15 @@ describe.each(['directory', 'bucket'] as const)('in a %s', (place) => {
     }
 
     for (let round = 0; round < 5; round++) {
+      const readsAtOnce = any(true, false)
+      // Without an aggregator, use() answers from the store as it is.
+      if (readsAtOnce) await world.pass(12_000)
       const saves = Array.from({ length: any(1, 2, 3) }, (_, i) => randomSave(world, any, `${round}.${i}`))
       history.push(...saves.map((one) => JSON.stringify(one)))
+      // Without wait(), and while the files are being hashed. Aliases are checked again below.
+      const [newest, reader] = [saves.findLast(({ aliases }) => aliases.length > 0), any(...world.ranks)]
+      if (newest !== undefined && readsAtOnce)
+        expect(await world.until(world.use(reader, 'ckpt:best')), history.join('\n')).toBe(newest.text)
       await disturb()
       await disturb()
       for (const { handles, text, step, aliases } of saves) {

@@ -256,6 +256,8 @@ class Run:
     def use(self, reference: str) -> Optional[str]:
         """Records that this run reads an artifact version or a URI, and returns its local path.
 
+        It waits for the complete versions of that name that the run has logged earlier on this node.
+
         Args:
             reference: A version, such as `digits`, `digits:3` or `digits:latest`, or a URI.
 

@@ -167,9 +167,32 @@ export class Artifacts {
     })
   }
 
+  /** A call until it has a complete version, and then that. Null if its record has not arrived. */
+  callOf(instance: string, serial: number): Piece | { version: string } | null {
+    return this.outcomes?.get(instance)?.[serial] ?? null
+  }
+
+  /** The calls that have no complete version. */
+  openCalls(): Piece[] {
+    return [...this.active].flatMap(freshOf).filter((piece) => this.isUnanswered(piece))
+  }
+
+  /** Whether an open call can get a complete version without a further call of any rank. */
+  mayComplete(piece: Piece): boolean {
+    const group = this.records.get(idOf(piece.member.instance, piece.seq))
+    const pieces = group !== undefined && this.isUnanswered(piece) ? freshOf(group) : []
+    const isLost = (one: Piece): boolean => {
+      const part = this.partOf(one)
+      return part === undefined ? one.member.hasEnded : part.list === undefined
+    }
+    if (!pieces.includes(piece) || pieces.some(isLost)) return false
+    const isSharded = pieces.some((one) => one.said.sharded === true || this.partOf(one)?.sharded === true)
+    return !isSharded || pieces.length >= this.ranksOf(pieces).length
+  }
+
   /** What has become of a `run.artifact()`. Null if its record has not arrived. */
   outcomeOf(instance: string, serial: number): { version: string } | { error: string } | OpenCall | null {
-    const piece = this.outcomes?.get(instance)?.[serial] ?? null
+    const piece = this.callOf(instance, serial)
     if (piece === null || 'version' in piece) return piece
     const [id, part] = [idOf(instance, piece.seq), this.partOf(piece)]
     const group = this.records.get(id)
