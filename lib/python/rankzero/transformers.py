@@ -44,6 +44,10 @@ class RankzeroCallback(TrainerCallback):  # type: ignore[misc]
     """
 
     _save_and_stop = False
+    _is_stopping = False
+    _is_saved = False
+    """The step of the stop has its checkpoint."""
+    _has_raised_limit = False
 
     def __init__(self, *, save_and_stop: bool = False, **init: Any) -> None:
         self._save_and_stop = save_and_stop
@@ -65,6 +69,7 @@ class RankzeroCallback(TrainerCallback):  # type: ignore[misc]
         return {**vars(self), **weak, "_early": None}
 
     def on_train_begin(self, args: Any, state: Any, control: Any, model: Any = None, **_: Any) -> None:
+        self._end_stop(args)  # The last training may have ended with an exception.
         search = _batch_size_search() if getattr(args, "auto_find_batch_size", False) else None
         run = self._run
         if run is None or search is None or search is not self._search():
@@ -82,6 +87,7 @@ class RankzeroCallback(TrainerCallback):  # type: ignore[misc]
 
     def on_train_end(self, args: Any, state: Any, control: Any, **_: Any) -> None:
         self._is_training = False
+        self._end_stop(args)
 
     def on_step_begin(self, args: Any, state: Any, control: Any, **_: Any) -> None:
         if self._checkpoints is not None:
@@ -96,10 +102,35 @@ class RankzeroCallback(TrainerCallback):  # type: ignore[misc]
         # After its last step, the training is complete and must not count as stopped.
         if self._save_and_stop and state.global_step < state.max_steps and run.should_stop():
             control.should_save = control.should_training_stop = True
+            self._is_stopping, self._is_saved = True, False
+
+    def on_save(self, args: Any, state: Any, control: Any, **_: Any) -> None:
+        self._is_saved = True
+
+    def on_epoch_end(self, args: Any, state: Any, control: Any, **_: Any) -> None:
+        # Under save_strategy="best", an evaluation without a better score cancels the save of its step.
+        # The trainer also ends an interrupted epoch, which is the last opportunity to save.
+        if self._is_stopping and not self._is_saved:
+            control.should_save, control.should_evaluate = True, False
+
+    def _keep_last_checkpoint(self, args: Any) -> None:
+        """With a limit of 1, the trainer deletes all checkpoints but the best after its final log.
+
+        Raising the limit any earlier would change the rotation, and the arguments in the checkpoint.
+        """
+        if args.save_total_limit == 1:
+            args.save_total_limit, self._has_raised_limit = 2, True
+
+    def _end_stop(self, args: Any) -> None:
+        if self._has_raised_limit and args.save_total_limit == 2:
+            args.save_total_limit = 1
+        self._is_stopping = self._has_raised_limit = False
 
     def on_log(
         self, args: Any, state: Any, control: Any, logs: Optional[Mapping[str, Any]] = None, **more: Any
     ) -> None:
+        if self._is_stopping and logs and "train_runtime" in logs:
+            self._keep_last_checkpoint(args)
         if not state.is_world_process_zero or not logs:
             return
         run = self._run_for(args, more.get("model"))
