@@ -30,7 +30,7 @@ export const stopCommand = (): Command =>
       })
       // An aggregator may die between the delivery and its answer.
       if (answer?.isDelivered === true || lookAt(found).requestedStop !== undefined)
-        return say(`run ${found.run} is stopping`)
+        return say(`run ${found.run} is stopping; in a shell script, later commands still run`)
       if (answer !== null)
         throw failure('no live rank has called should_stop()', 'try again once it trains, or signal the job')
       throw new RankzeroError(

@@ -1,10 +1,13 @@
 /** One `session.run()`: the workers of `rankzero run --nproc`, for a launcher. */
-import { statSync } from 'node:fs'
-import { hostname } from 'node:os'
-import { resolve } from 'node:path'
+import { randomUUID } from 'node:crypto'
+import { existsSync, statSync } from 'node:fs'
+import { hostname, tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
 import { monotonicMs, sleep } from '../base/clock.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { END_POLL_MS } from '../delivery/limits.ts'
+import { isInMemory, shmDir } from '../journal/index.ts'
+import { removeFile } from '../journal/process.ts'
 import { Console } from './console.ts'
 import { isFailure, type Exit } from './core-outcome.ts'
 import type { SuperviseOptions, Supervision } from './job.ts'
@@ -42,7 +45,11 @@ export class SessionLaunch {
     const isInLedger = env['RANKZERO_CAPTURE'] === '1'
     const console = mode === 'raw' ? null : new Console(mode, envs.length, await job.consoleDir(), isInLedger)
     const [onExit, signals] = [this.#recorder(envs), job.signals()]
-    const envOf = (local: number): NodeJS.ProcessEnv => envs[local] ?? {}
+    const stoppedFile = stoppedFileOf(env)
+    const envOf = (local: number): NodeJS.ProcessEnv => ({
+      ...envs[local],
+      RANKZERO_STOPPED_FILE: stoppedFile,
+    })
     this.#workers = new Workers({
       command,
       cwd,
@@ -57,10 +64,13 @@ export class SessionLaunch {
     if (this.#isStopped) this.#terminate()
     await this.#workers.done
     this.#isOver = true
+    const hasStoppedItself = existsSync(stoppedFile)
+    removeFile(stoppedFile)
     await console?.finish()
     if (this.#workers.refusal !== null) throw this.#workers.refusal
     const failed = this.exits.filter((one) => isFailure(one) && !one.stopped)
-    return { failures: await describe(failed, job), stopped: this.#isStopped || job.signals() > signals }
+    const failures = await describe(failed, job)
+    return { failures, stopped: hasStoppedItself || this.#isStopped || job.signals() > signals }
   }
 
   /** @param mayBeInterrupted Ctrl-C may have reached the workers too, and a second signal would kill them. */
@@ -85,6 +95,16 @@ export class SessionLaunch {
       this.#job.exited(exit)
     }
   }
+}
+
+/**
+ * The file that a worker creates when `should_stop()` returns true. The run's status cannot replace it: it
+ * lags, needs the aggregator, and knows neither the launch nor a rank without `init()`.
+ */
+function stoppedFileOf(env: NodeJS.ProcessEnv): string {
+  const shm = shmDir(env)
+  // A container's /tmp is often read-only, and a disk may hang.
+  return join(isInMemory(shm) && existsSync(shm) ? shm : tmpdir(), `${randomUUID()}.stopped`)
 }
 
 function checkCommand(command: readonly string[], cwd: string, env: NodeJS.ProcessEnv): void {

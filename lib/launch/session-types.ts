@@ -94,7 +94,7 @@ export interface WorkerFailure {
 export interface RunResult {
   /** In the order of their exits, without the workers that rankzero stopped. */
   failures: WorkerFailure[]
-  /** Ctrl-C or `end()` has stopped the workers. */
+  /** `should_stop()` has returned true in a worker, or Ctrl-C or `end()` has stopped the workers. */
   stopped: boolean
 }
 

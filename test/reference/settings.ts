@@ -7,6 +7,7 @@ import { SECTIONS, type SettingName } from '../../lib/config/settings.ts'
  */
 const VARIABLES: readonly (readonly [string, string])[] = [
   ['RANKZERO_RUN', 'Run ID. Processes with this variable log to that run'],
+  ['RANKZERO_STOPPED_FILE', 'Set by `session.run()`. A true result of `should_stop()` creates this file'],
   ['RANKZERO_MEETING', 'Rendezvous ID of the run (32 hex digits). Takes precedence over `RANKZERO_RUN`'],
   ['RANKZERO_CLI', 'Path of the rankzero command that starts the agent, or a JSON array of arguments'],
   ['RANKZERO_NODE', 'For pip installs, the Node executable to use: a path, or a name on `PATH`'],

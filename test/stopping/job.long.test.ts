@@ -165,15 +165,37 @@ async function agree(own) {
 }
 while (step < steps && !(await run.shouldStop(agree))) run.log({ ['loss' + steps]: 1 }, step++)
 fs.appendFileSync('steps', step + ' ')`
-  const launcher = `import fs from 'node:fs'
+  const launcher = `import assert from 'node:assert/strict'
+import fs from 'node:fs'
 import { openSession } from '${join(CLI, '../../launch.js')}'
 const session = await openSession({ worldSize: 2 })
 const train = (steps) => session.run([process.execPath, '${script(place, worker, 'worker.mjs')}', steps])
-await Promise.all([train('Infinity'), session.requestStop()])
-if (process.argv[2]) await session.restart(), await train('60')
+const [first] = await Promise.all([train('Infinity'), session.requestStop()])
+assert.deepEqual(first, { failures: [], stopped: true })
+if (process.argv[2]) await session.restart(), assert.equal((await train('60')).stopped, false)
 console.log(fs.readFileSync('steps', 'utf8') + (await session.end()).status)`
   const argv = [process.execPath, script(place, launcher, 'launch.mjs')]
   expect((await place.run(argv, envOf(place))).stdout).toMatch(/^(\d+) \1 killed\n$/)
   await place.run(['/bin/sh', '-c', 'rm steps Infinity-*'])
   expect((await place.run([...argv, 'again'], envOf(place))).stdout).toMatch(/^(\d+) \1 60 60 finished\n$/)
+})
+
+it('tells a Python launcher which of its launches have stopped', async () => {
+  const place = newPlace(`import subprocess, sys, time, rankzero
+how = sys.argv[1]
+if how == "without init":
+    sys.exit(not rankzero.should_stop(lambda _: True))
+run = rankzero.init()
+assert not run.should_stop()
+while how != "unasked" and subprocess.run(["${process.execPath}", "${CLI}", "stop", "latest"]).returncode:
+    time.sleep(0.1)
+while how == "asked" and not run.should_stop():
+    time.sleep(0.05)`)
+  const launcher = `import sys, rankzero.launch
+with rankzero.launch.open_session() as session:
+    for how in ("asked", "unasked", "too late", "without init"):
+        print(how, *session.run([sys.executable, "train.py", how]))`
+  const { stdout, stderr } = await place.run([PYTHON, script(place, launcher, 'launch.py')], envOf(place))
+  expect(stdout, stderr).toBe('asked [] True\nunasked [] False\ntoo late [] False\nwithout init [] True\n')
+  expect(stderr).toContain('later commands still run')
 })

@@ -56,7 +56,7 @@ class RunResult(NamedTuple):
 
     Attributes:
         failures: In the order of their exits, without the workers that rankzero stopped.
-        stopped: A signal or `abort` has stopped the workers.
+        stopped: `should_stop()` has returned true in a worker, or a signal or `abort` has stopped them.
     """
 
     failures: List[WorkerFailure]

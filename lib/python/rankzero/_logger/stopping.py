@@ -64,7 +64,20 @@ def should_stop(flag: Optional[StopFlag], world_size: int, agree: Optional[Agree
     result = own if agree is None else bool(agree(own))
     if result and flag is not None:
         flag.stop()
+    if result:
+        _tell_launcher()
     return result
+
+
+def _tell_launcher() -> None:
+    """Creates the file that `session.run()` looks for, in lib/launch/session-launch.ts."""
+    path = os.environ.get("RANKZERO_STOPPED_FILE")
+    try:
+        if path:
+            os.close(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW, 0o600))
+    except OSError as error:
+        why = "the launcher may treat this training as complete. Make the directory writable: %s" % error
+        say_once("rankzero", "should_stop()", why)
 
 
 def _on_any_rank(own: bool) -> Any:
