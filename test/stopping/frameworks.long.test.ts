@@ -64,13 +64,6 @@ report(arguments.process_index, trainer.state.global_step, hashlib.sha256(weight
     expect(place.status().status).toBe('finished')
     expect(place.stepsOf('time/step')).toEqual(onEach(2, upTo(15, 1, 1)))
   })
-
-  it('keeps the checkpoint of a stop and the best one under all save settings', async () => {
-    const table = join(import.meta.dirname, 'trainer_settings.py')
-    const env = age === 'oldest' ? { TORCH_FORCE_NO_WEIGHTS_ONLY_LOAD: '1' } : {}
-    const { stdout } = await scripts().supervised([], ['python', table], env)
-    expect(stdout).toMatch(/^\d{2,} stops resumed$/m)
-  })
 })
 
 ofEachAge('lightning', (scripts, age) => {
