@@ -4,7 +4,12 @@ kind: JobSet
 metadata:
   name: digits
 spec:
-  failurePolicy: {maxRestarts: 10}
+  failurePolicy:
+    maxRestarts: 10
+    rules:  # Evictions, which podFailurePolicy recognizes, do not use up the restarts.
+      - name: eviction
+        action: RestartJobSetAndIgnoreMaxRestarts
+        onJobFailureReasons: [PodFailurePolicy]
   network: {enableDNSHostnames: true}
   replicatedJobs:
     - name: node
@@ -14,6 +19,12 @@ spec:
           completions: 2
           parallelism: 2
           backoffLimit: 0
+          podFailurePolicy:
+            rules:
+              - action: FailJob
+                onPodConditions: [{type: DisruptionTarget, status: "True"}]
+              - action: FailJob  # The other pods stop with the evicted one, and may exit first.
+                onExitCodes: {operator: In, values: [143]}
           template:
             metadata:
               labels: {rankzero: job}
@@ -33,7 +44,7 @@ spec:
                     - >
                       torchrun --nnodes 2 --nproc-per-node 2 --node-rank $JOB_COMPLETION_INDEX
                       --master-addr digits-node-0-0.digits --master-port 29500
-                      train.py --checkpoint /data/digits-jobset.pt
+                      train.py --checkpoint "/data/$RANKZERO_KEY.pt"
                   env:
                     - {name: RANKZERO_KEY, value: digits-jobset}
                     - {name: RANKZERO_RESUME, value: allow}
@@ -41,7 +52,6 @@ spec:
                     - {name: RANKZERO_DIR, value: /data/runs}
                     - {name: RANKZERO_LOCK_DIR, value: /data/locks}
                     - {name: RANKZERO_SECRET_FILE, value: /secrets/rankzero/secret}
-                    - {name: RANKZERO_EXIT_TIMEOUT, value: "30"}
                   resources:
                     # For a GPU per rank, add `nvidia.com/gpu: 2` here, and pass `--device cuda` to train.py.
                     limits: {cpu: "2", memory: 8Gi}

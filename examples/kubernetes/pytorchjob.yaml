@@ -5,7 +5,8 @@ metadata:
   name: digits
 spec:
   nprocPerNode: "2"
-  runPolicy: {backoffLimit: 10}
+  # The limit sums the restarts of all pods, and an eviction stops every pod. Allow ten for each.
+  runPolicy: {backoffLimit: 20}
   pytorchReplicaSpecs:
     Master:
       replicas: 1
@@ -23,7 +24,7 @@ spec:
           containers:
             - name: pytorch
               image: registry.example.com/train:1
-              command: [rankzero, run, --, torchrun, train.py, --checkpoint, /data/digits-pytorchjob.pt]
+              command: [rankzero, run, --, torchrun, train.py, --checkpoint, "/data/$(RANKZERO_KEY).pt"]
               ports:
                 - {name: pytorchjob-port, containerPort: 29500}
               env:
@@ -33,7 +34,6 @@ spec:
                 - {name: RANKZERO_DIR, value: /data/runs}
                 - {name: RANKZERO_LOCK_DIR, value: /data/locks}
                 - {name: RANKZERO_SECRET_FILE, value: /secrets/rankzero/secret}
-                - {name: RANKZERO_EXIT_TIMEOUT, value: "30"}
               resources:
                 # For a GPU per rank, add `nvidia.com/gpu: 2` here, and pass `--device cuda` to train.py.
                 limits: {cpu: "2", memory: 8Gi}

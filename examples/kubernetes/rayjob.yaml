@@ -30,7 +30,6 @@ spec:
                 - {name: RANKZERO_DIR, value: /data/runs}
                 - {name: RANKZERO_LOCK_DIR, value: /data/locks}
                 - {name: RANKZERO_SECRET_FILE, value: /secrets/rankzero/secret}
-                - {name: RANKZERO_EXIT_TIMEOUT, value: "30"}
               resources:
                 # For GPUs, add `nvidia.com/gpu: 1` here, and `num_gpus=1` to the actors that need one.
                 limits: {cpu: "2", memory: 8Gi}

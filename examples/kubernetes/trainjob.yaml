@@ -12,7 +12,12 @@ spec:
     torch: {}  # for JAX, write `jax: {}` and run `python train.py` instead of torchrun
   template:
     spec:
-      failurePolicy: {maxRestarts: 10}
+      failurePolicy:
+        maxRestarts: 10
+        rules:  # Evictions, which podFailurePolicy recognizes, do not use up the restarts.
+          - name: eviction
+            action: RestartJobSetAndIgnoreMaxRestarts
+            onJobFailureReasons: [PodFailurePolicy]
       replicatedJobs:
         - name: node
           template:
@@ -21,6 +26,12 @@ spec:
                 trainer.kubeflow.org/trainjob-ancestor-step: trainer
             spec:
               backoffLimit: 0
+              podFailurePolicy:
+                rules:
+                  - action: FailJob
+                    onPodConditions: [{type: DisruptionTarget, status: "True"}]
+                  - action: FailJob  # The other pods stop with the evicted one, and may exit first.
+                    onExitCodes: {operator: In, values: [143]}
               template:
                 metadata:
                   labels: {rankzero: job}
@@ -39,7 +50,6 @@ spec:
                         - {name: RANKZERO_DIR, value: /data/runs}
                         - {name: RANKZERO_LOCK_DIR, value: /data/locks}
                         - {name: RANKZERO_SECRET_FILE, value: /secrets/rankzero/secret}
-                        - {name: RANKZERO_EXIT_TIMEOUT, value: "30"}
                       volumeMounts:
                         - {name: data, mountPath: /data}
                         - {name: shm, mountPath: /dev/shm}
@@ -65,7 +75,7 @@ spec:
     args:
       - |
         mkdir -p /data/checkpoints
-        torchrun train.py --checkpoint /data/checkpoints/digits-trainjob.pt
+        torchrun train.py --checkpoint "/data/checkpoints/$RANKZERO_KEY.pt"
     env:
       - {name: RANKZERO_KEY, value: digits-trainjob}
       - {name: RANKZERO_RESUME, value: allow}

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest'
 import { until, type Place, type Started } from '../scenario/harness.ts'
 import { hosts, type Hosts } from '../setup/netns.ts'
 import { alone, launcherPlace } from './kit.ts'
-import { Cluster, containerOf, type Container } from './manifests.ts'
+import { Cluster, containerOf, fieldsOf, type Container } from './manifests.ts'
 
 const FIRST_POD = 'digits-node-0-0.digits'
 const STEPS = 8
@@ -111,4 +111,38 @@ it('a JobSet whose pods are lost resumes its run in new pods', async () => {
   const restart = (node: number): Started =>
     cluster.start(2 + node, container, { ...LAUNCH, T_LAUNCH: '1', JOB_COMPLETION_INDEX: `${node}` })
   await expectOneRun([0, 1].map(restart), 4, (step) => (step < checkpoint ? 0 : 1))
+})
+
+it.each(['trainjob', 'pytorchjob', 'jobset'])('each key of %s.yaml has its own checkpoint', async (name) => {
+  const container = containerOf(`${name}.yaml`)
+  // Only the path matters here. The tests above run the real torchrun.
+  const count = '#!/bin/bash\necho >> "${@: -1}"; wc -l < "${@: -1}"\n'
+  writeFileSync(join(place.root, 'bin/torchrun'), count, { mode: 0o755 })
+  const [command = '', ...args] = [...container.command!, ...(container.args ?? [])].slice(3)
+  const jobs: number[] = []
+  for (const key of ['a', 'b', 'a']) {
+    const env = container.env.map((one) => (one.name === 'RANKZERO_KEY' ? { ...one, value: key } : one))
+    jobs.push(Number((await cluster.start(0, { command: [command], args, env }, {}).ended).stdout))
+  }
+  expect(jobs).toEqual([1, 1, 2])
+})
+
+it.each(['trainjob', 'pytorchjob', 'jobset', 'rayjob'])('%s.yaml does not cut an upload short', (name) => {
+  expect(JSON.stringify(containerOf(`${name}.yaml`))).not.toMatch(/exit.timeout/i)
+})
+
+it.each(['trainjob.yaml', 'jobset.yaml'])('%s restarts after any number of evictions', (manifest) => {
+  const rule = { action: 'RestartJobSetAndIgnoreMaxRestarts', onJobFailureReasons: ['PodFailurePolicy'] }
+  expect(fieldsOf(manifest, 'failurePolicy')).toMatchObject([{ maxRestarts: 10, rules: [rule] }])
+  const rules = [
+    { action: 'FailJob', onPodConditions: [{ type: 'DisruptionTarget', status: 'True' }] },
+    { action: 'FailJob', onExitCodes: { operator: 'In', values: [143] } },
+  ]
+  const spec = { podFailurePolicy: { rules }, template: { spec: { restartPolicy: 'Never' } } }
+  expect(fieldsOf(manifest, 'replicatedJobs')).toMatchObject([[{ template: { spec } }]])
+})
+
+it('the restart limit of the PyTorchJob allows ten restarts of every pod', () => {
+  const pods = fieldsOf<number>('pytorchjob.yaml', 'replicas').reduce((sum, count) => sum + count)
+  expect(fieldsOf('pytorchjob.yaml', 'backoffLimit')).toEqual([10 * pods])
 })

@@ -18,16 +18,21 @@ export interface Container {
 
 const TO_JSON = 'import json, sys, yaml; print(json.dumps(list(yaml.safe_load_all(open(sys.argv[1])))))'
 
-/** The first container of a manifest, with a TrainJob's overrides applied to it. */
-export function containerOf(manifest: string): Container {
+/** The values of a field, at any depth of a manifest. */
+export function fieldsOf<T>(manifest: string, field: string): T[] {
   const path = join(EXAMPLES, 'kubernetes', manifest)
-  const containers: Container[] = []
-  let trainer: Container = { env: [] }
+  const found: T[] = []
   JSON.parse(execFileSync(PYTHON, ['-c', TO_JSON, path], { encoding: 'utf8' }), (key, value: unknown) => {
-    if (key === 'containers') containers.push(...(value as Container[]))
-    if (key === 'trainer') trainer = value as Container
+    if (key === field) found.push(value as T)
     return value
   })
+  return found
+}
+
+/** The first container of a manifest, with a TrainJob's overrides applied to it. */
+export function containerOf(manifest: string): Container {
+  const containers = fieldsOf<Container[]>(manifest, 'containers').flat()
+  const trainer = fieldsOf<Container>(manifest, 'trainer').at(-1) ?? { env: [] }
   return { ...containers[0]!, ...trainer, env: [...containers[0]!.env, ...trainer.env] }
 }
 
@@ -52,10 +57,12 @@ export class Cluster {
     const { root } = this.place
     const mounted = (text: string): string =>
       text.replaceAll('/data/', `${root}/`).replaceAll('/secrets/', `${root}/secrets/`)
+    const expanded = (text: string): string =>
+      env.reduce((done, { name, value }) => done.replaceAll(`$(${name})`, value), text)
     const home = join(root, `home-${host}`)
     mkdirSync(home, { recursive: true })
     const pod = ['unshare', '--pid', '--fork', '--mount-proc', '--kill-child', `--wd=${root}`]
-    return this.net.start(host, [...pod, ...[...command, ...args].map(mounted)], {
+    return this.net.start(host, [...pod, ...[...command, ...args].map(expanded).map(mounted)], {
       PATH: `${join(root, 'bin')}:${this.place.env['PATH']}`,
       HOME: home,
       OMP_NUM_THREADS: '1',
