@@ -73,6 +73,28 @@ it('prints what the guides to logging and managing runs show', async (context) =
   expect(place.runs()).not.toEqual([])
 })
 
+it.for([
+  ['buckets', '# count.py', 'val/loss', ['', '', ''], { a: 200, b: 100 }],
+  ['resume', '# train.py', 'loss', ['15', '40', '30'], { a: 30, b: 40 }],
+] as const)('the %s guide resumes only its own training', async (row, context) => {
+  const [page, start, metric, lengths, expected] = row
+  const place = await follow(context, [])
+  const script = blocksOf(`docs/guide/${page}.md`).find(({ text }) => text.startsWith(start))
+  writeFileSync(join(place.root, 'script.py'), script?.text ?? '')
+  for (const [job, key] of ['a', 'b', 'a'].entries()) {
+    const command = `rankzero run --key ${key} --resume allow -- python3 script.py ${lengths[job]}`
+    const env = { PATH: `${BIN}:${process.env['PATH']}` }
+    expect(await place.run(['/bin/bash', '-c', command], env, place.root)).toMatchObject({ code: 0 })
+  }
+  const [a = [], b = []] = ['a', 'b'].map((key) =>
+    place.rows(key, '--metric', metric).map(({ step }) => step),
+  )
+  expect({ a: a.length, b: b.length }).toEqual(expected)
+  expect(b[0]).toBe(a[0])
+  expect(a.at(-1)).toBe(Number(a[0]) + a.length - 1)
+  expect(place.status('a').launches).toHaveLength(2)
+})
+
 it('installs the skill from the wheel, and its commands work', async (context) => {
   const place = await follow(context, ['docs/guide/automation.md', SKILL])
   const installed = readFileSync(join(place.root, '.agents/skills/rankzero', basename(SKILL)), 'utf8')

@@ -33,11 +33,12 @@ it('survives five preemptions and a throttled resume', { timeout: 600_000 }, asy
   const nodes = await TwoNodes.make(context, 'a bucket')
   nodes.write('train.py', SCRIPT)
   const proxy = nodes.on(2, `exec ${process.execPath} -e '${PROXY}'`)
-  const start = (pause: number, fault = '', prefix = 'runs') => {
+  const start = (pause: number, fault = '', prefix = 'runs', key = 'llama') => {
     nodes.write('fault', fault)
     return nodes.onBoth(
       `export PAUSE=${pause} AWS_ENDPOINT_URL=http://${nodes.net.ip(2)}:9001; rm -rf /dev/shm/*; ` +
-        `exec rankzero run --dir s3://lab/${prefix} --stop-signal TERM --key llama --resume allow -- ` +
+        `export RANKZERO_KEY=${key}; ` +
+        `exec rankzero run --dir s3://lab/${prefix} --stop-signal TERM --resume allow -- ` +
         'torchrun --nnodes 2 --node-rank $NODE --master-addr h0 train.py',
     )
   }
@@ -50,10 +51,11 @@ it('survives five preemptions and a throttled resume', { timeout: 600_000 }, asy
   }
   const paused = (jobs: ReturnType<typeof start>) =>
     expect.poll(() => jobs.every((job) => job.stdout().includes('paused')), { timeout: 150_000 }).toBe(true)
-  const preempt = async (pause: number, first: number, fault = '') => {
-    const jobs = start(pause, fault)
+  const preempt = async (pause: number, first: number, fault = '', key = 'llama') => {
+    const jobs = start(pause, fault, 'runs', key)
     await paused(jobs)
-    for (const node of [0, 1]) process.kill(nodes.net.pids(node, ' --key llama --resume allow -- ')[0]!)
+    for (const node of [0, 1])
+      process.kill(nodes.net.pids(node, ' --stop-signal TERM --resume allow -- ')[0]!)
     const ended = await Promise.all(jobs.map((job) => job.ended))
     for (const { stdout } of ended) expect(stdout).toContain(`from ${first} `)
     expect(ended).toMatchObject([{ code: 143 }, { code: 143 }])
@@ -62,16 +64,18 @@ it('survives five preemptions and a throttled resume', { timeout: 600_000 }, asy
   }
 
   await preempt(7, 1)
+  // Another training in the same project starts from scratch, and leaves the first one's checkpoint alone.
+  await preempt(3, 1, '', 'other')
   expect(await preempt(15, 8, 'throttle')).toContain('waiting for artifact')
   await paused(start(25, 'stall'))
   await expect.poll(proxy.stdout).toContain('stalled')
   await loseMachines()
-  expect(await preempt(33, 16)).toMatch(/ckpt:4 .* lost/)
+  expect(await preempt(33, 16)).toMatch(/ckpt-llama:4 .* lost/)
   await preempt(40, 34)
   const resumed = await nodes.ok(...start(0))
   expect(resumed[0]!.stderr).not.toMatch(/pending|not uploaded/)
   const rows = (prefix: string) =>
-    nodes.read<{ step: number; value: number }>(`export --metric loss --dir s3://lab/${prefix}`, 2)
+    nodes.read<{ step: number; value: number }>(`export llama --metric loss --dir s3://lab/${prefix}`, 2)
   const [whole] = await nodes.ok(...start(0, '', 'whole'))
   for (const { stdout } of resumed)
     expect(stdout).toContain(`from 41 ${/weights \w+/.exec(whole!.stdout)![0]}`)

@@ -39,7 +39,7 @@ it('trains on two nodes, and continues the same run after a requeue', async () =
   await until(
     'a checkpoint',
     WAIT_MS,
-    () => existsSync(join(place.root, 'checkpoint.pt')) || state() === 'FAILED',
+    () => existsSync(join(place.root, `checkpoints/${job}/last.pt`)) || state() === 'FAILED',
   )
   expect(state(), output()).toBe('RUNNING')
   const [typed] = commandsOf(status!.text)
@@ -60,4 +60,19 @@ it('trains on two nodes, and continues the same run after a requeue', async () =
   expect(rows.filter(({ count }) => count === 2)).toHaveLength(STEPS)
   expect(rows).toHaveLength(STEPS)
   expect(place.rows('latest', '--points', '--metric', 'loss')).toHaveLength(2 * STEPS)
+
+  // Later submissions train from step 0, unless they repeat a key.
+  const keyed = blocksOf('docs/guide/slurm.md').find(({ text }) => text.startsWith('RANKZERO_KEY='))!.text
+  for (const [key, steps] of [
+    ['a', 20],
+    ['b', 40],
+    ['a', 60],
+  ] as const) {
+    const command = keyed
+      .replace('llama', key)
+      .replace('sbatch ', 'sbatch --wait ')
+      .replace('100000', `${steps}`)
+    expect(await place.run(['/bin/bash', '-c', command], env)).toMatchObject({ code: 0 })
+    expect(place.rows(key, '--points', '--metric', 'loss')).toHaveLength(2 * steps)
+  }
 })

@@ -32,14 +32,26 @@ export function prepare(place: Scripts, page: string): NodeJS.ProcessEnv {
   }
 }
 
-export async function follow(place: Scripts, page: string, env: NodeJS.ProcessEnv = {}): Promise<void> {
+/** `between` runs before the second command that has `--resume`, and can type commands of its own. */
+export async function follow(
+  place: Scripts,
+  page: string,
+  env: NodeJS.ProcessEnv = {},
+  between?: (type: (command: string) => Promise<void>, resume: string) => Promise<void>,
+): Promise<void> {
   const own = { ...prepare(place, page), ...env }
   const commands = blocksOf(page)
     .filter(({ language }) => language === 'console')
     .flatMap(({ text }) => commandsOf(text))
     .filter(({ command }) => !command.startsWith('pip install'))
   expect(commands.length).toBeGreaterThan(2)
+  const type = async (command: string): Promise<void> => {
+    const { stdout, code } = await place.run(['/bin/bash', '-c', `exec 2>&1\n${command}`], own)
+    expect(code, `${command}\n${stdout}`).toBe(0)
+  }
+  const resume = commands.filter(({ command }) => command.includes('--resume'))[1]
   for (const one of commands) {
+    if (one === resume) await between?.(type, one.command)
     const { stdout, code } = await place.run(['/bin/bash', '-c', `exec 2>&1\n${one.command}`], own)
     expect(code !== 0, `${one.command}\n${stdout}`).toBe(one.command.includes('--preempt-at'))
     expectShown(one, stdout)

@@ -22,7 +22,8 @@ def report(rank, *values):
 function blockOf(page: string, start: string): string {
   const block = blocksOf(page).find(({ text }) => text.startsWith(start))
   assert(block, `${page} has no block that starts with ${start}`)
-  return block.text
+  // These tests also train without a key.
+  return block.text.replace('"checkpoints/" + os.environ["RANKZERO_KEY"]', '"checkpoints"')
 }
 
 const write = ({ folder }: Scripts, code: string) => writeFileSync(join(folder, 'train.py'), HELPERS + code)
@@ -76,7 +77,7 @@ ofEachAge('lightning', (scripts, age) => {
 steps = []
 class Request(L.Callback):
     def on_train_batch_start(self, trainer, *_): steps.append(trainer.global_step), request(steps[-1])
-${guide.replace('callbacks=[', '$&Request(), SaveAndStop(), ').replace('checkpoints/last', 'stopped')}
+${guide.replace('callbacks=[', '$&Request(), SaveAndStop(), ').replace('{folder}/last', 'stopped')}
 report(trainer.global_rank, steps[0], steps[-1])`,
     )
     const command = place.torchrun(2, 'train.py', '2')
