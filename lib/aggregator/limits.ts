@@ -76,6 +76,8 @@ export const STACKS_WAIT_MS = 6000
 export const DISPLACED_MS = 1000
 /** In a bucket, building and uploading the tables each get this time (ms), even after the timeout. */
 export const TABLES_MS = 5000
+/** At exit, a failed upload is tried again within this time (ms). */
+export const UPLOAD_RETRY_MS = 2000
 /** While files are uploaded, their local copies are trimmed this often (ms). */
 export const CACHE_TRIM_MS = 60_000
 /** A message names so many of the files that are not uploaded. */

@@ -33,6 +33,8 @@ export class NodeFiles implements Part {
   onStored = (): void => {}
   /** The last progress of a file that comes here, or of a node whose ranks have ended. */
   #awaitedAt = -Infinity
+  /** The last such progress, or heartbeat of a busy node. Each node decides when its uploads have stalled. */
+  #heardAt = -Infinity
   #countChangedAt = -Infinity
   /** The progress counter of each agent, and under '' that of this process. */
   readonly #progressCounts = new Map<string, number>()
@@ -63,13 +65,13 @@ export class NodeFiles implements Part {
   }
 
   get isBusy(): boolean {
-    return this.#busy.size > 0 && monotonicMs() - this.#awaitedAt < UPLOAD_STALL_MS
+    return this.#busy.size > 0 && monotonicMs() - this.#heardAt < UPLOAD_STALL_MS
   }
 
   async take(piece: Bodies['FILE']): Promise<Bodies['FILE']> {
     // The frame's buffer belongs to the socket.
     const answer = await this.#receiver.take({ ...piece, data: piece.data && Buffer.from(piece.data) })
-    if (piece.data !== undefined) this.#awaitedAt = monotonicMs()
+    if (piece.data !== undefined) this.#heardAt = this.#awaitedAt = monotonicMs()
     if (answer.isStored === true) this.onStored()
     return answer
   }
@@ -87,7 +89,8 @@ export class NodeFiles implements Part {
   onHeartbeat(agent: string, heartbeat: Heartbeat): { missing?: MissingFiles } {
     const { uploading, moved = 0, missingFrom: from } = heartbeat
     this.#count(agent, moved)
-    if (uploading !== this.#busy.get(agent)) this.#awaitedAt = monotonicMs()
+    if (uploading !== undefined || this.#busy.has(agent)) this.#heardAt = monotonicMs()
+    if (uploading !== undefined && uploading !== this.#busy.get(agent)) this.#awaitedAt = this.#heardAt
     if (uploading === undefined) this.#busy.delete(agent)
     else this.#busy.set(agent, uploading)
     if (from === undefined) return {}
@@ -115,13 +118,13 @@ export class NodeFiles implements Part {
       if (wallMs() - asset.time < UPLOAD_STALL_MS || error instanceof NotFetched) return true
     }
     if (this.#isEnding) return this.isBusy
-    return Math.min(Math.abs(wallMs() - asset.time), monotonicMs() - this.#awaitedAt) < UPLOAD_STALL_MS
+    return Math.min(Math.abs(wallMs() - asset.time), monotonicMs() - this.#heardAt) < UPLOAD_STALL_MS
   }
 
   tick(isEnding: boolean): void {
     this.#isEnding = isEnding
     this.#count('', this.#run.uploaded())
-    if (this.isBusy) this.#report?.show(() => '', monotonicMs() - this.#awaitedAt)
+    if (this.isBusy) this.#report?.show(() => '', monotonicMs() - this.#heardAt)
     else this.#report?.clear()
   }
 

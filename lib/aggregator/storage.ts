@@ -7,13 +7,20 @@ import { plural } from '../base/terminal.ts'
 import type { LedgerUploader } from '../bucket/index.ts'
 import { END_POLL_MS } from '../delivery/limits.ts'
 import type { Notice } from '../journal/notices.ts'
-import type { UploadReport } from '../journal/uploads.ts'
+import { retryNote, stalledMs, type UploadReport } from '../journal/uploads.ts'
 import { yieldPath } from '../ledger/bucket-head.ts'
 import type { Entry } from '../ledger/index.ts'
 import { sideStreamOf } from '../state/accounting/delivered.ts'
 import type { Batch } from '../wire/index.ts'
 import { admitGuests } from './guests.ts'
-import { BACKLOG_MS, BACKLOG_VERSIONS, CACHE_TRIM_MS, TABLES_MS, UPLOADS_NAMED_MAX } from './limits.ts'
+import {
+  BACKLOG_MS,
+  BACKLOG_VERSIONS,
+  CACHE_TRIM_MS,
+  TABLES_MS,
+  UPLOAD_RETRY_MS,
+  UPLOADS_NAMED_MAX,
+} from './limits.ts'
 import type { AggregatorOptions } from './options.ts'
 import type { Part } from './part.ts'
 import type { PartsContext } from './parts-context.ts'
@@ -27,7 +34,10 @@ export class Storage implements Part {
   readonly #report: UploadReport | null
   readonly #index: (ms: number) => Promise<void>
   #uploaded = 0
-  #versions = 0
+  /** Changes whenever a version gets its number or leaves the backlog. */
+  #stage = ''
+  #retriesVersion = false
+  #isInterrupted = false
   #progressAt = monotonicMs()
   #trimmedAt = -Infinity
   /** When the uploads last kept up with the checkpoints. */
@@ -72,36 +82,31 @@ export class Storage implements Part {
   }
 
   tick(isEnding: boolean): void {
-    const [now, { outboxes, files, state }] = [monotonicMs(), this.#context]
-    const [hasProgressed, { length }] = [outboxes.uploaded !== this.#uploaded, state.artifacts.complete]
-    // After an outage, a version may get its number only just before the uploads would count as stalled.
-    if (length !== this.#versions) this.#progressAt = now
-    this.#versions = length
+    const [now, { outboxes, files }] = [monotonicMs(), this.#context]
+    const hasProgressed = outboxes.uploaded !== this.#uploaded
+    if (isEnding) this.#watchVersions(now)
     this.#uploaded = outboxes.uploaded
     this.#watchBacklog(now, hasProgressed)
     this.#progressAt = hasProgressed || !isEnding ? now : Math.max(this.#progressAt, files.progressAt)
-    if (isEnding) this.#report?.show(() => this.#line(), now - this.#progressAt)
+    if (isEnding) this.#report?.show(() => this.#line(), this.#stalledMs())
     if (!hasProgressed || now - this.#trimmedAt < CACHE_TRIM_MS) return
     this.#trimmedAt = now
     import('../bucket/cache.ts').then(({ trimCache }) => trimCache(this.#uploader.store)).catch(() => {})
   }
 
   async afterEnd(ms: number): Promise<void> {
-    const { outboxes, session, committer, dir, status } = this.#context
+    const { outboxes, committer, dir, status } = this.#context
     const { closing, hasExitTimeout } = this.#options
     const deadline = monotonicMs() + ms
-    const hasDeadline = hasExitTimeout === true || (status().stopped?.signal ?? 'SIGTERM') !== 'SIGTERM'
+    this.#isInterrupted = (status().stopped?.signal ?? 'SIGTERM') !== 'SIGTERM'
+    const hasDeadline = hasExitTimeout === true || this.#isInterrupted
     const left = (): number => Math.max(deadline - monotonicMs(), TABLES_MS)
     await this.#uploader.flush(ms)
     await this.#index(left())
     await this.#uploader.finish(left())
     // The next job of this machine continues the uploads.
     const mayWait = (): boolean => !(hasDeadline && monotonicMs() >= deadline) && !existsSync(yieldPath(dir))
-    while (!closing && !outboxes.upload(session.last.status ?? '') && mayWait()) {
-      this.tick(true)
-      if (monotonicMs() - this.#progressAt >= UPLOAD_STALL_MS) break
-      await sleep(END_POLL_MS)
-    }
+    if (!closing) await this.#uploadFiles(mayWait)
     outboxes.close()
     await committer.settled()
     const missing = this.#missing()
@@ -115,6 +120,41 @@ export class Storage implements Part {
 
   close(): void {
     this.#report?.clear()
+  }
+
+  async #uploadFiles(mayWait: () => boolean): Promise<void> {
+    const { outboxes, session, committer } = this.#context
+    const upload = (): boolean => outboxes.upload(session.last.status ?? '')
+    for (let retriedAt = monotonicMs(); ; await sleep(END_POLL_MS)) {
+      // A version that has just got its number joins the backlog only when its note is applied.
+      const isDone = upload() && (await committer.settled().then(upload))
+      if (isDone || !mayWait()) return
+      this.tick(true)
+      if (this.#stalledMs() >= UPLOAD_STALL_MS) return
+      if (monotonicMs() - retriedAt < UPLOAD_RETRY_MS) continue
+      retriedAt = monotonicMs()
+      outboxes.retryUploads()
+    }
+  }
+
+  #stalledMs(): number {
+    return stalledMs(monotonicMs() - this.#progressAt, this.#retriesVersion)
+  }
+
+  #watchVersions(now: number): void {
+    const [{ outboxes, files, state }, { numbers }] = [this.#context, this.#uploader]
+    const backlog = outboxes.uploadBacklog().length
+    const isPending = numbers.isBusy ? !numbers.isRejected : backlog > 0
+    this.#retriesVersion = (isPending || files.isBusy) && !this.#isInterrupted
+    // These steps move no bytes, but the requests that follow them need time, even after a long outage.
+    const stage = [
+      state.artifacts.complete.length,
+      numbers.isBusy,
+      backlog,
+      !isPending && files.isBusy,
+    ].join()
+    if (stage !== this.#stage) this.#progressAt = now
+    this.#stage = stage
   }
 
   #watchBacklog(now: number, hasProgressed: boolean): void {
@@ -137,12 +177,16 @@ export class Storage implements Part {
 
   #line(): string {
     const missing = this.#missing()
-    return missing && `${missing} (${Math.round(this.#uploaded / 1e6)} MB so far)`
+    const note = retryNote(monotonicMs() - this.#progressAt, this.#retriesVersion)
+    return missing && `${missing} (${Math.round(this.#uploaded / 1e6)} MB so far)${note}`
   }
 
   #missing(): string {
     const { state, status, outboxes } = this.#context
-    const versions = outboxes.uploadBacklog().map(({ name, version }) => `${name}:${version}`)
+    const versions = [
+      ...outboxes.uploadBacklog().map(({ name, version }) => `${name}:${version}`),
+      ...this.#uploader.numbers.overdue(true).map(({ name }) => `a new version of ${name}`),
+    ]
     const assets = state.runMetadata.assetCount - state.standing(sideStreamOf('bucket', 'assets')).settled
     const newest = assets > 0 ? (status().assets?.newest ?? []).slice(-assets).map(({ name }) => name) : []
     const names = [...versions, ...newest].slice(0, UPLOADS_NAMED_MAX)

@@ -10,6 +10,7 @@ import type { Socket } from 'node:net'
 import { monotonicMs } from '../base/clock.ts'
 import { errnoOf, messageOf } from '../base/errors.ts'
 import { linesOf } from '../daemon/pipe-lines.ts'
+import { isTransient } from '../s3/core-error.ts'
 import { ARTIFACT_SIGN_BYTES, ARTIFACT_SMALL_AT_ONCE } from './limits.ts'
 import { Known, RetryError, storePart, type PartOrder, type StoredPart } from './part.ts'
 
@@ -37,6 +38,8 @@ export class Storer {
   /** When it last said that something was read, or was asked to (ms, monotonic). */
   signAt = -Infinity
   signs = 0
+  /** The last upload failed for a reason that waiting does not remove, such as rejected credentials. */
+  isRejected = false
 
   /** `cli`: how our command line is called. */
   constructor(cli: readonly string[], env: NodeJS.ProcessEnv) {
@@ -54,7 +57,10 @@ export class Storer {
 
   /** Resolves to why it failed, or ''. */
   upload(order: UploadOrder): Promise<string> {
-    return this.store(order).then((answer) => 'error' in answer ? answer.error : '')
+    return this.store(order).then((answer) => {
+      this.isRejected = 'error' in answer && !('later' in answer)
+      return 'error' in answer ? answer.error : ''
+    })
   }
 
   /** One with a process of its own, so that no version waits for an upload. */
@@ -131,16 +137,17 @@ export async function serveStorer(
     const order = JSON.parse(line) as PartOrder | UploadOrder
     const work = 'files' in order ? upload(order, () => process.stdout.write('\n')).then(() => ({}))
       : storePart(order, known, onBytes)
-    process.stdout.write(`${JSON.stringify(await answerOf(work))}\n`)
+    process.stdout.write(`${JSON.stringify(await answerOf(work, 'files' in order))}\n`)
   }
   return 0
 }
 
-async function answerOf(work: Promise<object>): Promise<object> {
+async function answerOf(work: Promise<object>, isUpload: boolean): Promise<object> {
   try {
     return await work
   } catch (error) {
-    const mayRetry = error instanceof RetryError || ['ENOSPC', 'EDQUOT'].includes(errnoOf(error) ?? '')
+    const mayRetry = isUpload ? isTransient(error)
+      : error instanceof RetryError || ['ENOSPC', 'EDQUOT'].includes(errnoOf(error) ?? '')
     return { error: messageOf(error), ...mayRetry && { later: true } }
   }
 }

@@ -40,6 +40,8 @@ export const FILE_NAME_BYTES_MAX = 255
 export const [BUCKET_COMMIT_MS, BUCKET_SILENT_MS] = [10_000, 30_000] as const
 /** At exit, uploads stop after this time (ms) without progress, or after a signal. */
 export const UPLOAD_STALL_MS = 10_000
+/** A version that the run's bucket lacks gets this time (ms) without progress, as in `use()`. */
+export const VERSION_STALL_MS = 60_000
 /** Their progress is printed this often (ms). */
 export const UPLOAD_SHOWN_MS = 5000
 /** `ps` needs some 30 ms for all processes of a laptop. It gets this long (ms). */

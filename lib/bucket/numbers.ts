@@ -8,6 +8,7 @@ import { monotonicMs, sleep } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import type { CommittedVersion } from '../record/artifact.ts'
 import type { ArtifactsStatus } from '../record/run-status.ts'
+import { isTransient } from '../s3/core-error.ts'
 import { KEY_POLL_MS, NUMBER_MS } from './limits.ts'
 import { fetchRegistry, numberVersions, withRegistry } from './registry.ts'
 import { Reservations } from './reservations.ts'
@@ -25,6 +26,8 @@ interface Waiting {
 export class Numbers {
   /** Why the last request failed; otherwise null. */
   fault: string | null = null
+  /** Waiting does not remove that fault, as with rejected credentials. */
+  isRejected = false
   readonly reservations: Reservations
   readonly #store: RunStore
   #waiting: Waiting[] = []
@@ -120,8 +123,10 @@ export class Numbers {
           if (id !== undefined) done({ ...version, version: Number(id.split(':')[1]) })
         }
         this.fault = null
+        this.isRejected = false
       } catch (error) {
         this.fault = messageOf(error)
+        this.isRejected = !isTransient(error)
         await sleep(KEY_POLL_MS, true)
       }
     }

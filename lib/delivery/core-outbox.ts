@@ -147,6 +147,9 @@ export class Outbox {
     return out
   }
 
+  /** Ends a pause after failures, unless the server has asked for it. */
+  restartRetries(now: number): void { this.#retry.restart(now) }
+
   #over(last: number, status: string, now: number): void {
     if (this.#finish === null) this.#retry.restart(now)
     this.#finish = { last, status }

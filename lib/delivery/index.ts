@@ -217,6 +217,11 @@ export class Outboxes {
     return !this.options.expectsFiles() && own.every((sender) => this.isSettled(sender))
   }
 
+  /** Without it, the growing pauses between attempts could outlast both an outage and the exit. */
+  retryUploads(): void {
+    for (const sender of this.senders) if (this.isStorage(sender)) sender.outbox.restartRetries(monotonicMs())
+  }
+
   /** Only runs that have counts, assets or versions pay for a sender of them. */
   private lookForRareStreams(): void {
     this.uploadBacklog()

@@ -6,13 +6,13 @@ import { existsSync, mkdirSync, readdirSync, rmdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { wallMs } from '../base/clock.ts'
 import { readOwn } from '../base/files.ts'
-import { JSON_FILE_BYTES_MAX, UPLOAD_SHOWN_MS, UPLOAD_STALL_MS } from '../base/limits.ts'
+import { JSON_FILE_BYTES_MAX, UPLOAD_SHOWN_MS, UPLOAD_STALL_MS, VERSION_STALL_MS } from '../base/limits.ts'
 import { replaceFile } from '../base/temporary.ts'
 
 export interface Upload {
   /** What is left, in words. */
   line: string
-  /** When it last made progress, in ms since the epoch. */
+  /** Since when it counts as stalled (see `stalledMs`), in ms since the epoch. */
   at: number
   /** An exit waits until then, even beyond the default exit timeout. 0 if the user has set a timeout. */
   until: number
@@ -24,6 +24,19 @@ const WRITE_MS = 500
 
 /** A rank that has failed must not delay its restart. One that SIGTERM has ended may have just saved. */
 export const waitsForUploads = (exit: number | null | undefined): boolean => exit === 0 || exit === 128 + 15
+
+/**
+ * How much of UPLOAD_STALL_MS is used up after `idleMs` without progress. A version's longer limit delays the
+ * start of that period, so the report of a killed process still expires quickly.
+ */
+export const stalledMs = (idleMs: number, retriesVersion: boolean): number =>
+  retriesVersion ? Math.max(0, idleMs - (VERSION_STALL_MS - UPLOAD_STALL_MS)) : idleMs
+
+/** The end of a progress line, which explains why the exit takes long. */
+export const retryNote = (idleMs: number, retriesVersion: boolean): string =>
+  retriesVersion && idleMs >= UPLOAD_SHOWN_MS
+    ? `; no progress for ${Math.floor(idleMs / 1000)} s, retrying until ${VERSION_STALL_MS / 1000} s`
+    : ''
 
 export const uploadsPath = (shm: string, job: string): string => join(shm, `${job}.uploads`)
 
@@ -43,7 +56,7 @@ export class UploadReport {
     this.#mayExtend = mayExtend
   }
 
-  /** @param idleMs The time since the last progress. */
+  /** @param idleMs See `stalledMs`. */
   show(line: () => string, idleMs: number): void {
     const now = wallMs()
     if (Math.abs(now - this.#writtenAt) < WRITE_MS) return

@@ -30,6 +30,13 @@ export class S3Error extends RankzeroError {
 export const hasStatus = (error: unknown, ...statuses: number[]): error is S3Error =>
   error instanceof S3Error && statuses.includes(error.status)
 
+/** Whether the same request may succeed later, unlike one with rejected credentials or a damaged file. */
+export function isTransient(error: unknown): boolean {
+  if (error instanceof S3Error) return [0, 408, 409, 429, 500, 502, 503, 504].includes(error.status)
+  if (!(error instanceof RankzeroError)) return false
+  return ['TIMEOUT', 'LOCK_HELD', 'UNAVAILABLE'].includes(error.code) && error.detail['isLasting'] !== true
+}
+
 function remedyFor(got: Answer | Failure, reason: string, source: string): string {
   if (!isAnswer(got)) return remedyOf(got, 'AWS_ENDPOINT_URL') || 'check the server and AWS_ENDPOINT_URL'
   if (reason === 'NoSuchBucket') return 'create the bucket, or correct its name'

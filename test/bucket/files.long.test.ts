@@ -113,6 +113,29 @@ it.concurrent.for(['stall', 'timeout', 'signal'])(
   },
 )
 
+it.concurrent.for([true, false])(
+  'stores a version after an outage at exit; supervised: %s',
+  async (isSupervised, context) => {
+    const site = siteOf(context)
+    const machine = await site.machine()
+    const job = machine.begin(
+      ['run.log({"loss": 1}, step=0)', `wait_for("${site.stop}")`, ...MODEL.slice(1)],
+      isSupervised ? [] : null,
+    )
+    await site.awaitStep(0)
+    machine.proxy.answer = () => 503
+    writeFileSync(site.stop, '')
+    await Promise.race([job.ended, printed(job, /uploading a new version of net.*no progress for [2-5]\d s/)])
+    machine.proxy.answer = () => null
+    const { code, stderr } = await job.ended
+    machine.dispose()
+    expect([code, stderr]).toEqual([0, expect.not.stringContaining('rankzero sync')])
+    const laptop = await site.reader()
+    expect(await laptop.ok('artifacts', 'get', 'net', '--out', 'net')).toContain('8 files')
+    expect(await laptop.shown()).toMatchObject({ status: 'finished' })
+  },
+)
+
 it.concurrent('returns a digest reference in an outage, and gets the number later', async (context) => {
   const site = siteOf(context)
   const machine = await site.machine()

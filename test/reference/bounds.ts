@@ -8,7 +8,9 @@ import {
 import { MEMBER_SILENT_MS } from '../../lib/aggregator/limits.ts'
 import { ANSWER_SILENCE_MS } from '../../lib/artifact/limits.ts'
 import { COMET_CHECK_MS } from '../../lib/backend/comet/limits.ts'
-import { DISK_ANSWER_MS, EXIT_TIMEOUT_MS, JOIN_TIMEOUT_MS, UPLOAD_STALL_MS } from '../../lib/base/limits.ts'
+import {
+  DISK_ANSWER_MS, EXIT_TIMEOUT_MS, JOIN_TIMEOUT_MS, UPLOAD_STALL_MS, VERSION_STALL_MS,
+} from '../../lib/base/limits.ts'
 import { FOREIGN_HEAD_MS, SYNC_FULL_DISK_MS, SYNC_STALL_MS } from '../../lib/cli/limits.ts'
 import { CONFIG_FETCH_MS, KEY_COMMAND_MS } from '../../lib/config/limits.ts'
 import { END_LOOK_MS } from '../../lib/delivery/limits.ts'
@@ -104,6 +106,9 @@ const AFTER: Part = {
     ['… files for the run\'s bucket or head node, without progress or after Ctrl-C', UPLOAD_STALL_MS,
       'UPLOAD_STALL_MS, or an `--exit-timeout` that is set', 'stderr lists them; they stay pending',
       'test/bucket/files.long.test.ts'],
+    ['… versions for the run\'s bucket, without progress', VERSION_STALL_MS,
+      'VERSION_STALL_MS, or an `--exit-timeout` that is set', 'stderr lists them; they stay pending',
+      'test/bucket/exit-wait.test.ts'],
     ['… after a signal from a launcher that is stopping its tasks', STOPPED_WAIT_MS + END_LOOK_MS,
       'STOPPED_WAIT_MS + END_LOOK_MS', 'The agent and aggregator continue',
       'test/launchers/jobs.long.test.ts'],

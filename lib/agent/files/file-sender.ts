@@ -12,7 +12,7 @@ import { isBucketDir } from '../../base/bucket-dir.ts'
 import { monotonicMs } from '../../base/clock.ts'
 import { UPLOAD_STALL_MS } from '../../base/limits.ts'
 import { printable } from '../../base/printable.ts'
-import type { UploadReport } from '../../journal/uploads.ts'
+import { retryNote, stalledMs, type UploadReport } from '../../journal/uploads.ts'
 import { isContent, type PartFile } from '../../record/artifact.ts'
 import type { MissingFiles, PendingFile } from '../../wire/bodies.ts'
 import type { Bodies, Welcome } from '../../wire/index.ts'
@@ -69,7 +69,7 @@ export class FileSender {
     this.#transfers = new Transfers(options.dir, (body) => options.uplink().sendFile(body))
   }
 
-  /** The ranks here have ended, and their files are still moving. */
+  /** The ranks here have ended, and their files are still moving or being retried. */
   get isBusy(): boolean {
     return this.#isBusy
   }
@@ -152,9 +152,11 @@ export class FileSender {
     this.#progressCount = progressCount
     this.#hadWork = hasWork
     const wasBusy = this.#isBusy
-    this.#isBusy = hasWork && !isLogging && now - this.progressAt < UPLOAD_STALL_MS
+    const [idleMs, retries] = [now - this.progressAt, !isLogging && this.#retriesVersion()]
+    const stalled = stalledMs(idleMs, retries)
+    this.#isBusy = hasWork && !isLogging && stalled < UPLOAD_STALL_MS
     if (count > 0 && !isLogging && !this.#isBusy) this.#giveUp()
-    if (this.#isBusy) report.show(() => this.#pendingNames(), now - this.progressAt)
+    if (this.#isBusy) report.show(() => this.#pendingNames() + retryNote(idleMs, retries), stalled)
     else report.clear()
     if (wasBusy !== this.#isBusy && uplink().takesFiles) uplink().beatNow(now)
   }
@@ -163,6 +165,10 @@ export class FileSender {
     this.#giveUp()
     this.#uploader?.close()
     this.#options.report.clear()
+  }
+
+  #retriesVersion(): boolean {
+    return this.#uploader?.isRejected !== true && [...this.#uploads.files].some(({ isList }) => isList)
   }
 
   /** The aggregator may also request files that were uploaded, and have left the cache since. */

@@ -9,7 +9,7 @@ import type { Bucket } from '../../s3/index.ts'
 import { S3_LOCK_POLL_MS } from '../../s3/limits.ts'
 import type { CallsStatus } from '../../record/run-status.ts'
 import { noBucketError } from '../../s3/core-address.ts'
-import { S3Error } from '../../s3/core-error.ts'
+import { isTransient, S3Error } from '../../s3/core-error.ts'
 import type { Outcome } from '../port.ts'
 import type { StoredVersion, VersionSink } from '../version-writer.ts'
 
@@ -122,7 +122,6 @@ export class BucketSink implements VersionSink {
 function outcomeOf(error: RankzeroError): Outcome {
   const message = `${error.message}; ${error.remedy}`
   if (error.code === 'LOCK_HELD') return { is: 'later', message, afterMs: S3_LOCK_POLL_MS }
-  const mayPass = error instanceof S3Error
-    ? [0, 408, 409, 429, 500, 502, 503, 504].includes(error.status) : error.code === 'TIMEOUT'
+  const mayPass = isTransient(error)
   return mayPass ? { is: 'later', message } : { is: 'later', message, afterMs: HTTP_MEND_MS, stuck: 'again' }
 }
