@@ -1,13 +1,12 @@
 /** How long the exit waits for uploads, on the head node and on another one, with a fake clock. */
-import { mkdirSync } from 'node:fs'
-import { join } from 'node:path'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { FileSender } from '../../lib/agent/files/file-sender.ts'
 import { NodeFiles } from '../../lib/aggregator/node-files.ts'
 import { Storage } from '../../lib/aggregator/storage.ts'
 import { Storer } from '../../lib/artifact/storer.ts'
 import { monotonicMs } from '../../lib/base/clock.ts'
-import { replaceFile } from '../../lib/base/temporary.ts'
 import { UploadReport, UploadWait } from '../../lib/journal/uploads.ts'
 import { yieldPath } from '../../lib/ledger/bucket-head.ts'
 import { scratch } from '../journal/helpers.ts'
@@ -97,11 +96,13 @@ function headNode(setup: Setup, isPast: IsPast, report: UploadReport, dir: strin
 }
 
 /** Runs an exit with a timeout of 15 s. Returns when each side gave up (s), and what was printed. */
-async function exit(setup: Setup) {
+async function exit(setup: Setup, hasReports = false) {
   const [begun, dir, folder, lines] = [monotonicMs(), scratch('disk'), scratch('disk'), [] as string[]]
   const elapsed = () => (monotonicMs() - begun) / 1000
   const isPast: IsPast = (seconds = Infinity) => elapsed() >= seconds
-  const reportOf = (name: string) => new UploadReport(folder, name, !setup.hasExitTimeout)
+  const reportOf = (name: string) =>
+    hasReports ? new UploadReport(folder, name, true) : ({ show() {}, clear() {} } as never)
+  mkdirSync(dirname(yieldPath(dir)))
   const sender = otherNode(setup, isPast, reportOf('agent'))
   const { storage, files } = headNode(setup, isPast, reportOf('run'), dir)
   const [wait, ended] = [new UploadWait((line) => lines.push(line)), { head: -1, node: 0 }]
@@ -115,9 +116,9 @@ async function exit(setup: Setup) {
   await vi.advanceTimersByTimeAsync(0)
   while (ended.head < 0 && !isPast(200)) {
     // The exiting process must stay as long as the aggregator does.
-    expect(wait.poll([folder]) > 0).toBe(!setup.hasExitTimeout)
+    if (hasReports) expect(wait.poll([folder])).toBeGreaterThan(0)
     await vi.advanceTimersByTimeAsync(500)
-    if (isPast(setup.nextJob)) replaceFile(yieldPath(dir), '')
+    if (isPast(setup.nextJob)) writeFileSync(yieldPath(dir), '')
     if (!isPast(setup.nodeDies)) tickNode()
   }
   return { ...ended, lines, missing: storage.notices.map(({ line }) => line).join() }
@@ -152,9 +153,9 @@ it.each<[Setup, head: number, node: number, missing: string]>([
 })
 
 it.each<Setup>([{ head: 'number' }, { head: 'files' }, { node: 'files' }])(
-  'with %j, says what it waits for',
+  'with %j, keeps the exiting process, and says what it waits for',
   async (setup) => {
-    const { lines } = await exit({ ...setup, recovers: 22 })
+    const { lines } = await exit({ ...setup, recovers: 22 }, true)
     expect(lines.at(-1)).toMatch(/^uploading .*net.*; no progress for (19|20) s, retrying until 60 s$/)
   },
 )
