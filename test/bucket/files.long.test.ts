@@ -246,3 +246,29 @@ it('follows a healthy run through a slow request', async (context) => {
   expect((await follower.ended).stdout).toContain('"status":"finished"')
   await job.ended
 })
+
+it.concurrent('publishes a backlog of small versions with a few changes of the index', async (context) => {
+  const [site, count] = [siteOf(context), 40]
+  const machine = await site.machine()
+  let release = (): void => {}
+  const released = new Promise<void>((resolve) => (release = resolve))
+  machine.proxy.before = ({ body }) => body.length === SIZE && released
+  const job = machine.begin([
+    `for n in range(${count}):`,
+    `    last = run.artifact("net", b"%${SIZE}d" % n, step=n, aliases=["best"] if n <= 7 else [])`,
+    'print(last.wait())',
+  ])
+  await printed(job, `net:${count}`)
+  const before = machine.proxy.calls.length
+  release()
+  expect((await job.ended).code).toBe(0)
+  machine.dispose()
+  const changes = machine.proxy.calls.slice(before).filter(({ line }) => /^PUT \S+\/index\.json/.test(line))
+  expect(changes.length).toBeLessThan(count / 4)
+  const laptop = await site.reader()
+  expect((await laptop.shown()).backends[1]).toMatchObject({ versions: { pending: 0 } })
+  for (const [reference, version] of Object.entries({ best: 8, latest: count, 20: 20 }))
+    expect(await laptop.ok('artifacts', 'get', `net:${reference}`, '--out', reference)).toContain(
+      `net:${version} `,
+    )
+})

@@ -104,13 +104,30 @@ export async function completeVersion(
     // Another machine may have sent them meanwhile, and missed ours.
     if (uploader.sent.contents > 0) await uploader.send(takeOut(absent, blobs), absent)
   }, (now) => {
-    // Tags and scores may have changed during the upload, and the local aliases may have moved on.
-    const known: Reservation = [...now.entries, ...now.pending ?? []].find(isIt) ?? offer
+    const known = asKnown(now, offer)
     if (known.lost && (absent.size > 0 || (known.lost === 'abandoned' && !isSync))) return 'lost'
-    const aliases = [...known.aliases, ...offer.aliases]
-    if (absent.size === 0) addEntries(now, [{ ...offer, ...known, aliases }])
+    if (absent.size === 0) addEntries(now, [known])
     return absent.size === 0 || isKnown
   })
+}
+
+/**
+ * Like `completeVersion`, with one change of the index for several versions whose files are all here.
+ * Resolves to the digests of those that it has published, which leaves out the lost ones.
+ */
+export async function completeVersions(uploader: Uploader, offers: readonly Entry[]): Promise<string[]> {
+  const { files, manifests } = await blobsOf(uploader.parent, offers)
+  return uploader.publish(() => uploader.send(new Map([...files, ...manifests])), (now) => {
+    const known = offers.map((offer) => asKnown(now, offer)).filter(({ lost }) => !lost)
+    return addEntries(now, known).map(({ manifest }) => hexOf(manifest))
+  })
+}
+
+/** Tags and scores may have changed during the upload, and the local aliases may have moved on. */
+function asKnown({ entries, pending = [] }: RemoteIndex, offer: Entry): Reservation {
+  const isIt = ({ manifest }: Entry): boolean => manifest.digest === offer.manifest.digest
+  const known = entries.find(isIt) ?? pending.find(isIt) ?? offer
+  return { ...offer, ...known, aliases: [...known.aliases, ...offer.aliases] }
 }
 
 const takeOut = (some: Set<string>, blobs: ReadonlyMap<string, number>): Map<string, number> =>

@@ -1,18 +1,18 @@
 /** The backend that every run in a bucket has. It uploads media and artifacts; lib/bucket does the rest. */
 import { basename, dirname } from 'node:path'
 import { digestReference } from '../../artifact/core-names.ts'
+import { isThere } from '../../artifact/index.ts'
 import { ASSET_BATCH_BYTES, ASSET_SEND_MS } from '../../artifact/limits.ts'
-import { openRegistry } from '../../artifact/registry.ts'
-import { completeVersion, offersOf } from '../../artifact/remote/push.ts'
+import { openRegistry, type ArtifactFile, type Version } from '../../artifact/registry.ts'
+import { completeVersion, completeVersions, offersOf } from '../../artifact/remote/push.ts'
 import type { Uploader } from '../../artifact/remote/uploader.ts'
 import { ARTIFACTS_FOLDER, bucketUrlOf, isBucketRun, MEDIA_FOLDER } from '../../base/bucket-dir.ts'
 import { wallMs } from '../../base/clock.ts'
-import type { CompleteVersion } from '../../record/artifact.ts'
 import { contentOfAsset } from '../../record/index.ts'
 import type { Driver } from '../driver.ts'
 import type { StreamAsset } from '../port.ts'
-import { MEDIA_AT_ONCE, OTHER_NODE_MS } from './limits.ts'
-import { NewestFirst } from './newest-first.ts'
+import { MEDIA_AT_ONCE, OTHER_NODE_MS, VERSIONS_AT_ONCE_BYTES } from './limits.ts'
+import { NewestFirst, type VersionKind } from './newest-first.ts'
 import { BucketSink } from './sink.ts'
 import { StorageWriter, type Kind } from './storage-writer.ts'
 
@@ -34,7 +34,7 @@ const MEDIA: Kind<StreamAsset> = {
   },
 }
 
-const VERSIONS: Kind<CompleteVersion> = {
+const VERSIONS: VersionKind = {
   can: { ...can, rowsMax: 1 },
   lineOf: ({ name, version, digest }) => `${name}:${version}@${digest}`,
   nameOf: (line) => line.slice(0, line.indexOf('@')),
@@ -44,6 +44,29 @@ const VERSIONS: Kind<CompleteVersion> = {
     for (const line of lines) if (!(await sendVersion(uploader, line))) absent.push(line)
     return absent
   },
+  sendSmall,
+}
+
+async function sendSmall(uploader: Uploader, lines: readonly string[]): Promise<string[]> {
+  const [{ parent }, small] = [uploader, new Map<string, Version>()]
+  const isHere = ({ uri, size, sha256 }: ArtifactFile): boolean =>
+    uri !== undefined || isThere(parent, { size: size ?? 0, sha256: sha256 ?? '' })
+  const registry = openRegistry(parent, { make: false })
+  try {
+    let bytes = 0
+    for (const line of lines) {
+      const [name = '', , digest = ''] = line.split(/[:@]/)
+      const version = registry.find(digestReference(name, digest))
+      if (version === null || (bytes += version.bytes) > VERSIONS_AT_ONCE_BYTES) break
+      if (!registry.files(version).every(isHere)) break
+      small.set(line, version)
+    }
+    if (small.size < 2) return []
+    const done = new Set(await completeVersions(uploader, offersOf(registry, [...small.values()])))
+    return [...small].flatMap(([line, { digest }]) => (done.has(digest) ? line : []))
+  } finally {
+    registry.close()
+  }
 }
 
 function sendVersion(uploader: Uploader, line: string): Promise<boolean | 'lost'> {
