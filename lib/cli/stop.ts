@@ -2,6 +2,7 @@ import type { Command } from 'commander'
 import { messageOf, RankzeroError } from '../base/errors.ts'
 import { say } from '../base/terminal.ts'
 import { askAggregator } from '../lock/requests.ts'
+import { isCopy } from '../query/copy.ts'
 import { findRun } from '../reader/find-run.ts'
 import { lookAt } from '../reader/live-status.ts'
 import { command, dirOf, type Shared } from './define.ts'
@@ -23,8 +24,15 @@ export const stopCommand = (): Command =>
       const found = findRun(dirOf(flags), run)
       const failure = (why: string, fix: string): RankzeroError =>
         new RankzeroError('USAGE', `cannot stop run ${found.run}: ${why}`, fix)
-      if (['ended', 'interrupted'].includes(lookAt(found).state))
+      const status = lookAt(found)
+      if (['ended', 'interrupted'].includes(status.state))
         throw failure('it is no longer running', 'see how it ended with rankzero status')
+      // The request is a file, which reaches the aggregator only in its own directory.
+      if (status.bucket !== undefined || isCopy(found.dir, status))
+        throw failure(
+          `only a copy of it is here, and its head node is ${status.host}`,
+          `run this command on ${status.host}, or signal the job`,
+        )
       const answer = await askAggregator(found.dir, 'stop').catch((error: unknown) => {
         throw failure(messageOf(error), `run the command as a user who can write to ${found.dir}`)
       })

@@ -1,6 +1,7 @@
 /** Jobs that write to a real bucket, and machines that read it. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { hostname } from 'node:os'
 import { describe, expect, it } from 'vitest'
 import type { RunEvent } from '../../lib/read.ts'
 import { envOf, PYTHON, script } from '../python/kit.ts'
@@ -77,6 +78,9 @@ print(len(run.rows("loss")), [open(one["path"]).read() for one in run.assets])`
     await site.awaitStep(5)
     const following = laptop.start(['export', 'k', '--follow'])
     await printed(following, '"row"')
+    const [near, far] = [await a.run(['stop', 'k']), await laptop.run(['stop', 'k'])]
+    expect(near.stderr).toContain('no live rank has called')
+    expect([far.code, far.stderr]).toEqual([2, expect.stringContaining(`its head node is ${hostname()}`)])
     a.stop()
     const events = eventsOf((await following.ended).stdout)
     expect(applied(events)).toEqual(byKey(await laptop.exported()))
