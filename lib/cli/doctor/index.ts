@@ -25,6 +25,7 @@ import {
 } from './places.ts'
 import { findLaunchers, launchedBy, launcherFindings, type Program } from './programs.ts'
 import { findPython, pythonFindings, type Python } from './python.ts'
+import { slurmFindings } from './slurm.ts'
 import { checkTorch, torchFindings, type TorchChecks } from './torch.ts'
 
 /** `doctor --json`. */
@@ -83,10 +84,10 @@ export async function diagnose(
   const addsClient = findSetting('pythonPath', commandSources()).value
   const libraries = await libraryFindings()
   const isDiagnosing = findSetting('diagnosis', commandSources()).value
-  const [launchers, python, head, backends, servers, torch] = await Promise.all([
+  const [launchers, python, head, backends, servers, torch, ofSlurm] = await Promise.all([
     findLaunchers(env), findPython(env, addsClient),
     askForHead(named, { meeting: meeting.meeting, dir, lockDirs }), checkBackends(names, commandSources()),
-    askLockServers(commandSources()), isDiagnosing ? checkTorch(env) : null,
+    askLockServers(commandSources()), isDiagnosing ? checkTorch(env) : null, slurmFindings(env),
   ])
   const { rank, worldSize, localRank, localWorldSize, nodeRank, source, conflicts, rejected } = identity
   const ofBucket = await bucketFindings(dir)
@@ -98,7 +99,7 @@ export async function diagnose(
     ...locks.findings, ...servers.findings, ...machineFindings(env), ...libraries,
     ...limitFindings(limits, named.head !== undefined || named.candidates !== undefined),
     ...head.findings, ...backends.flatMap(({ findings }) => findings),
-    ...launcherFindings(launchers),
+    ...launcherFindings(launchers), ...ofSlurm,
     ...pythonFindings(python), ...torchFindings(torch, isDiagnosing),
     ...waitingFindings(dir, env), ...storeFindings(dir), ...ofBucket,
   ]
