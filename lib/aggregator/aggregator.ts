@@ -8,7 +8,8 @@
  */
 import { hostname } from 'node:os'
 import { restsOf } from '../base/cadence.ts'
-import { atMost, Pulse } from '../base/clock.ts'
+import { atMost, monotonicMs, Pulse } from '../base/clock.ts'
+import { SAME_SIGNAL_MS } from '../base/limits.ts'
 import type { Entry } from '../ledger/index.ts'
 import { Discovery } from './discovery.ts'
 import { announce, deniedConnections, joinRequests, listenFor } from './endpoint.ts'
@@ -65,7 +66,7 @@ class Aggregator {
   readonly #pulse = new Pulse(TICK_REST_MS, TICK_IDLE_MS, () => this.#tick())
   readonly #report: (restMs: number) => void
   #recordsSinceTick = 0
-  #signals = 0
+  #signaledAt: number | undefined
 
   constructor(run: ServedRun, listener: Ears) {
     this.#run = run
@@ -89,7 +90,8 @@ class Aggregator {
   readonly #handOver = (): void => {
     const { committer, parts, lifetime, session, election, options } = this.#run
     // No successor would continue the last uploads of a run. They end by themselves if nothing moves.
-    if (election.uploader && session.closing && !options.closing && this.#signals++ === 0) return
+    const isUploading = election.uploader && session.closing && !options.closing
+    if (isUploading && monotonicMs() - (this.#signaledAt ??= monotonicMs()) < SAME_SIGNAL_MS) return
     committer.flush()
     void parts.flush().then(() => lifetime.stop(0))
   }

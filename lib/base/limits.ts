@@ -42,7 +42,9 @@ export const [BUCKET_COMMIT_MS, BUCKET_SILENT_MS] = [10_000, 30_000] as const
 export const UPLOAD_STALL_MS = 10_000
 /** A version that the run's bucket lacks gets this time (ms) without progress, as in `use()`. */
 export const VERSION_STALL_MS = 60_000
-/** Their progress is printed this often (ms). */
+/** Slurm sends TERM twice at a preemption or a time limit. A repeat within this time (ms) is one request. */
+export const SAME_SIGNAL_MS = 2000
+/** The progress of uploads is printed this often (ms). */
 export const UPLOAD_SHOWN_MS = 5000
 /** `ps` needs some 30 ms for all processes of a laptop. It gets this long (ms). */
 export const PS_MS = 2000

@@ -62,7 +62,7 @@ Shutdown:
   After COMMAND exits, rankzero waits up to --exit-timeout (${EXIT_TIMEOUT_MS / 1000} s; 0 disables the wait)
   for all runs to end. Undelivered data is kept and reported on stderr. Other timeouts are listed in
   the manual, under Timeouts. SIGINT and SIGTERM are forwarded as SIGTERM to the launcher or the srun
-  step, unless a terminal or an outer launcher has already sent them to every process.
+  step, and SIGUSR1 and SIGUSR2 as they are, unless COMMAND has already received them.
 
 Exit status:
   That of COMMAND, or 128+n for signal n. Before COMMAND starts: 2 for a usage error, 75 if the run key

@@ -98,7 +98,7 @@ const OF_COMMAND = {
   forwardSignals: flag({
     flag: '--forward-signals', env: ['RANKZERO_FORWARD_SIGNALS'], initial: null, shown: 'automatic',
     help: 'always forward SIGINT and SIGTERM to COMMAND, even if it also receives them directly',
-    no: 'never forward SIGINT and SIGTERM to COMMAND',
+    no: 'never forward signals to COMMAND',
   }),
   stopSignal: choice('TERM', 'USR1')({
     flag: '--stop-signal <signal>', env: ['RANKZERO_STOP_SIGNAL'], initial: null,

@@ -16,7 +16,8 @@ const SITS = ['-c', 'ulimit -c 0; exec cat']
 export class Canary {
   private child: ChildProcess | null = null
   private fell = { signal: '', at: -Infinity }
-  private waiting: (() => void) | null = null
+  /** In the order of the signals, which their answers keep. */
+  private readonly waiting = new Set<() => void>()
   private closed = false
 
   constructor() {
@@ -30,14 +31,13 @@ export class Canary {
     if (this.child === null && !isIt()) return false
     if (!isIt()) {
       await new Promise<void>((resolve) => {
-        this.waiting = resolve
-        setTimeout(resolve, CANARY_MS)
+        const done = (): void => { this.waiting.delete(done); resolve() }
+        this.waiting.add(done)
+        setTimeout(done, CANARY_MS)
       })
     }
-    this.waiting = null
-    const fell = isIt()
-    if (fell) this.fell.at = -Infinity
-    return fell
+    // It also answers for a repeat, which may have reached the group before the next child.
+    return isIt()
   }
 
   close(): void {
@@ -54,7 +54,7 @@ export class Canary {
       if (this.closed || signal === null) return
       this.fell = { signal, at: monotonicMs() }
       this.sit()
-      this.waiting?.()
+      for (const done of this.waiting) done()
     })
     child.unref()
     ;(child.stdin as unknown as { unref?: () => void }).unref?.()

@@ -53,15 +53,15 @@ export interface SignalFacts {
   foreground: boolean
   /** We have, or had, a controlling terminal: its end sends HUP to COMMAND as well. */
   terminal: boolean
-  /** A batch system or MPI launcher signals every process of the step by itself. */
+  /** Under a batch system or MPI launcher, which signals either every process or only its tasks. */
   managed: boolean
 }
 
 /** A signal twice is worse than none: torchrun turns the second into a kill, mpirun leaves orphans. */
 export function passesOn({ signal, mode, foreground, terminal, managed }: SignalFacts): boolean {
   if (mode !== 'auto') return mode === 'always'
-  // Whether the step got a TERM too is the canary's to say (signals.ts).
-  if (managed) return signal === 'SIGTERM'
+  // For TERM and INT, the canary tells whether COMMAND has got the signal too (signals.ts).
+  if (managed && signal !== 'SIGTERM' && signal !== 'SIGINT') return false
   if (signal === 'SIGHUP') return !terminal
   return signal === 'SIGTERM' || !foreground
 }
@@ -80,7 +80,7 @@ export function isSrunsQuestion(
 export const wasSrunsAnswer = (outcome: Outcome, now: number, askedAt: number): boolean =>
   isFailure(outcome) && now - askedAt <= SRUN_END_MS
 
-/** Inside a batch system's step or under mpirun, where everyone is signalled by the one above. */
+/** Inside a batch system's step or under mpirun. */
 export function isManaged(env: Env): boolean {
   return isSlurmStep(env) || env.OMPI_COMM_WORLD_RANK !== undefined || env.PMI_RANK !== undefined
 }

@@ -20,8 +20,8 @@ export async function runDisabled(options: SuperviseOptions): Promise<number> {
   if (missing !== null) throw missing
   const env = disabledEnv(options)
   const port = nproc === null ? 0 : await freePort()
-  const heard = ({ passOn, again }: Heard): void => {
-    if (passOn) workers.terminate()
+  const heard = ({ passOn, again, isRepeat }: Heard): void => {
+    if (passOn && !isRepeat) workers.terminate()
     if (again) workers.killLater()
   }
   const unlisten = listen(

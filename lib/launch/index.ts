@@ -57,6 +57,7 @@ export async function supervise(given: SuperviseOptions): Promise<number> {
   const unlisten = listen(forwardSignals, env, (one) => heard(one), (signal) => {
     if (job !== undefined) job.forward(signal)
     else if (signal === `SIG${stopSignal}`) heard({ signal, passOn: true, again: false, at: wallMs() })
+    else say(`${signal} is not forwarded, because the command has not started yet`)
   }, stopSignal)
   // A terminal that went away must not take COMMAND's supervisor with it.
   process.stderr.on('error', () => {})

@@ -277,6 +277,9 @@ export class Job {
   }
 
   heard(one: Heard): void {
+    // A repeat matters only if it has reached COMMAND although the first was withheld.
+    if (one.isRepeat && (one.passOn || this.signal !== null)) return
+    if (one.isRepeat) return this.passOn(one)
     // If COMMAND has the signal already, its ranks may still survive until their next `should_stop()`.
     this.stop.intercept(one.signal, () => { if (one.passOn) this.passOn(one) })
     if (!one.passOn) this.passOn(one)

@@ -1,10 +1,11 @@
-import { wallMs } from '../base/clock.ts'
+import { monotonicMs, wallMs } from '../base/clock.ts'
+import { SAME_SIGNAL_MS } from '../base/limits.ts'
 import { Canary } from './canary.ts'
 import { isManaged, passesOn } from './core-outcome.ts'
 import { terminalFacts, underNohup } from './processes.ts'
 
 const ENDING = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const
-/** Notices of batch systems: they are for COMMAND, which gets its own; their default action would kill us. */
+/** Notices of batch systems: they are for COMMAND, and their default action would kill us. */
 const NOTICES = ['SIGUSR1', 'SIGUSR2'] as const
 
 export interface Heard {
@@ -13,6 +14,8 @@ export interface Heard {
   passOn: boolean
   /** Not the first one. */
   again: boolean
+  /** The scheduler has repeated its TERM at once, so this is no new request. */
+  isRepeat?: boolean
   /** When it came, before anybody was asked about it. */
   at: number
 }
@@ -22,7 +25,7 @@ export const isInitProcess = (): boolean => process.pid === 1
 
 /**
  * We never leave before COMMAND: every signal that would end us is heard instead. Returns what undoes it.
- * `forward` gets the notices that COMMAND has not received, if we are PID 1 or they are the `stopSignal`.
+ * `forward` gets the notices that COMMAND has not received. Slurm's default signals only its tasks.
  */
 export function listen(
   mode: 'auto' | 'always' | 'never', env: NodeJS.ProcessEnv, heard: (one: Heard) => void,
@@ -32,19 +35,27 @@ export function listen(
   const forwardsAll = isInitProcess() && mode !== 'never'
   // A closed terminal is no longer ours when its HUP arrives, so what was true at the start counts too.
   const before = terminalFacts()
-  const canary = mode === 'auto' ? new Canary() : null
+  const canary = mode === 'never' ? null : new Canary()
+  const requestedAt = new Map<string, number>()
+  const repeats = (signal: NodeJS.Signals): boolean => {
+    if (monotonicMs() - (requestedAt.get(signal) ?? -Infinity) < SAME_SIGNAL_MS) return true
+    requestedAt.set(signal, monotonicMs())
+    return false
+  }
   let count = 0
   const onSignal = async (signal: NodeJS.Signals): Promise<void> => {
-    const again = count++ > 0
+    const isRepeat = signal === 'SIGTERM' && repeats(signal)
+    const again = !isRepeat && count++ > 0
     const at = wallMs()
     const now = terminalFacts()
     const terminal = before.terminal || now.terminal
     const ours = forwardsAll || passesOn({ signal, mode, terminal, foreground: now.foreground, managed })
-    const passOn = ours && !(await canary?.fellOf(signal))
-    heard({ signal, passOn, again, at })
+    const passOn = ours && (mode === 'always' || !(await canary?.fellOf(signal)))
+    heard({ signal, passOn, again, isRepeat, at })
   }
   const onNotice = async (signal: NodeJS.Signals): Promise<void> => {
-    if ((forwardsAll || signal === `SIG${stopSignal}`) && !(await canary?.fellOf(signal))) forward(signal)
+    const isWanted = signal === `SIG${stopSignal}` ? !repeats(signal) : mode !== 'never'
+    if (isWanted && !(await canary?.fellOf(signal))) forward(signal)
   }
   const ignore = (): void => {}
   const nohup = underNohup()

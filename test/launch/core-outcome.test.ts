@@ -70,7 +70,9 @@ describe('a signal is passed on', () => {
     ['HUP of a terminal', { ...facts, signal: 'SIGHUP', terminal: true }, false],
     ['HUP without a terminal', { ...facts, signal: 'SIGHUP' }, true],
     ['TERM in a Slurm step', { ...facts, signal: 'SIGTERM', managed: true }, true],
-    ['INT in a Slurm step', { ...facts, signal: 'SIGINT', managed: true }, false],
+    ['INT in a Slurm step', { ...facts, signal: 'SIGINT', managed: true }, true],
+    ['INT of srun --pty', { ...facts, signal: 'SIGINT', managed: true, foreground: true }, false],
+    ['HUP in a Slurm step', { ...facts, signal: 'SIGHUP', managed: true }, false],
     ['TERM, never', { ...facts, signal: 'SIGTERM', mode: 'never' }, false],
     ['INT of a terminal, always', { ...facts, signal: 'SIGINT', foreground: true, mode: 'always' }, true],
   ] as [string, SignalFacts, boolean][])('%s', (_, one, expected) => { expect(passesOn(one)).toBe(expected) })

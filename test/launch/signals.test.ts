@@ -2,6 +2,7 @@
 import type { ChildProcess } from 'node:child_process'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { SAME_SIGNAL_MS } from '../../lib/base/limits.ts'
 import { CANARY_MS } from '../../lib/launch/limits.ts'
 import { terminalFacts, underNohup } from '../../lib/launch/processes.ts'
 import { listen, type Heard } from '../../lib/launch/signals.ts'
@@ -26,7 +27,7 @@ afterEach(() => {
 })
 
 /** Calls the handlers of `listen` directly, because the test runner has handlers of its own. */
-function supervisor(mode: Parameters<typeof listen>[0], env: NodeJS.ProcessEnv = {}) {
+function supervisor(mode: Parameters<typeof listen>[0], env: NodeJS.ProcessEnv = {}, stopSignal?: string) {
   const heard: Heard[] = []
   const forwarded: string[] = []
   const children: ChildProcess[] = []
@@ -36,12 +37,13 @@ function supervisor(mode: Parameters<typeof listen>[0], env: NodeJS.ProcessEnv =
   const others = new Set([...ENDING, ...NOTICES].flatMap((signal) => process.listeners(signal)))
   const handlers = (signal: NodeJS.Signals) => process.listeners(signal).filter((one) => !others.has(one))
   subscribe('child_process', onSpawn)
-  vi.useFakeTimers({ toFake: ['setTimeout'] })
+  vi.useFakeTimers({ toFake: ['setTimeout', 'performance'] })
   const stop = listen(
     mode,
     env,
     (one) => heard.push(one),
     (signal) => forwarded.push(signal),
+    stopSignal,
   )
   onTestFinished(() => {
     stop()
@@ -60,11 +62,52 @@ function supervisor(mode: Parameters<typeof listen>[0], env: NodeJS.ProcessEnv =
 it.each(ENDING)('forwards %s that only the supervisor received', async (signal) => {
   const { heard, receive } = supervisor('auto')
   await receive(signal)
+  vi.advanceTimersByTime(SAME_SIGNAL_MS)
   await receive(signal)
   expect(heard).toMatchObject([
     { signal, passOn: true, again: false },
     { signal, passOn: true, again: true },
   ])
+})
+
+it('takes TERM within two seconds of a request for a repeat, however often it comes', async () => {
+  const { heard, receive } = supervisor('auto')
+  for (let i = 0; i < 4; i++) {
+    await receive('SIGTERM')
+    vi.advanceTimersByTime(800 - CANARY_MS)
+  }
+  expect(heard.map(({ isRepeat }) => isRepeat)).toEqual([false, true, true, false])
+  expect(heard.map(({ again }) => again)).toEqual([false, false, false, true])
+})
+
+it('takes a second Ctrl-C seriously at once', async () => {
+  const { heard, receive } = supervisor('auto')
+  await receive('SIGINT', 'group')
+  await receive('SIGINT', 'group')
+  expect(heard).toMatchObject([{ again: false }, { again: true, isRepeat: false }])
+})
+
+it('answers in order if the group gets two signals at once', async () => {
+  const { heard, forwarded, receive } = supervisor('auto')
+  await Promise.all([receive('SIGTERM', 'group'), receive('SIGTERM', 'group')])
+  await Promise.all([receive('SIGUSR1', 'group'), receive('SIGUSR1', 'group')])
+  expect(heard).toMatchObject([
+    { passOn: false, isRepeat: false },
+    { passOn: false, isRepeat: true },
+  ])
+  expect(forwarded).toEqual([])
+})
+
+it.each([
+  ['USR1', 2],
+  ['TERM', 3],
+])('under --stop-signal %s, takes USR1 twice and then once more for %i', async (stopSignal, count) => {
+  const { forwarded, receive } = supervisor('auto', {}, stopSignal)
+  await receive('SIGUSR1')
+  await receive('SIGUSR1')
+  vi.advanceTimersByTime(SAME_SIGNAL_MS)
+  await receive('SIGUSR1')
+  expect(forwarded).toHaveLength(count)
 })
 
 it.each([
@@ -97,10 +140,18 @@ it('ignores only SIGHUP under nohup', async () => {
   expect(heard).toMatchObject([{ signal: 'SIGTERM', again: false }])
 })
 
-it.each(NOTICES)('neither stops the job on %s nor forwards it', async (signal) => {
-  const { heard, forwarded, receive } = supervisor('auto')
-  await receive(signal)
-  expect([heard, forwarded]).toEqual([[], []])
+describe.each(NOTICES)('%s', (signal) => {
+  it.each([
+    ['auto', 'process', true],
+    ['auto', 'group', false],
+    ['always', 'process', true],
+    ['always', 'group', false],
+    ['never', 'process', false],
+  ] as const)('in mode %s, to the %s, is forwarded: %s', async (mode, to, isForwarded) => {
+    const { heard, forwarded, receive } = supervisor(mode, SLURM_STEP)
+    await receive(signal, to)
+    expect([heard, forwarded]).toEqual([[], isForwarded ? [signal] : []])
+  })
 })
 
 it('removes its handlers when it stops listening', () => {

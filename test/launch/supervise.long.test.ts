@@ -190,7 +190,6 @@ describe('signals', () => {
     started.child.kill('SIGTERM')
     const done = await started.ended
     expect([done.code, done.stdout]).toEqual([6, 'up\nterms 1\n'])
-    expect(events().filter((event) => event['type'] === 'signal')).toHaveLength(2)
   })
 
   it.each(['SIGTERM', 'SIGINT'] as const)('%s to the group reaches COMMAND once too', async (signal) => {

@@ -81,10 +81,13 @@ it.each([
   expect(job.stderr()).toContain('no live rank has called')
 })
 
-it('forwards a second signal', async () => {
-  const { place, job } = await started(`${LOOP}\ntime.sleep(600)`, ['--stop-signal=TERM'])
+it('takes a repeated signal for one request, and forwards a later one', async () => {
+  const script = `${LOOP}\ntime.sleep(3); print("slept", flush=True); time.sleep(600)`
+  const { place, job } = await started(script, ['--stop-signal=TERM'])
   job.child.kill()
-  await expect.poll(job.stdout).toContain('saved')
+  await expect.poll(job.stderr).toContain('the job has received SIGTERM')
+  job.child.kill()
+  await expect.poll(job.stdout).toContain('slept')
   job.child.kill()
   expect([(await job.ended).code, place.status().status]).toEqual([143, 'preempted'])
 })

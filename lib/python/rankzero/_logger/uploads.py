@@ -6,12 +6,10 @@ from contextlib import suppress
 from math import inf
 from typing import Callable, Iterable
 
-from .._base.limits import UPLOAD_SHOWN_MS, UPLOAD_STALL_MS
+from .._base.limits import SAME_SIGNAL_MS, UPLOAD_SHOWN_MS, UPLOAD_STALL_MS
 from .._journal.writer import now_ms
 from . import sigterm
 from .agent import AgentKeeper
-
-SAME_SIGNAL_MS = 1000
 
 
 class UploadWait:
@@ -37,7 +35,7 @@ class UploadWait:
                         self._say("uploading " + upload["line"])
                         self._shown_at = now
         received, (first, settled_at) = sigterm.received_bytes(), self._first_signal
-        # A platform may send one signal both to a process and to its group.
+        # A scheduler may send its signal twice.
         if received and now < settled_at:
             self._first_signal = (received, min(settled_at, now + SAME_SIGNAL_MS))
         elif received > first:
