@@ -84,14 +84,27 @@ function run(env: NodeJS.ProcessEnv, ...argv: string[]): string {
   return done.stdout.trim()
 }
 
+/** Replaces `proctrack/linuxproc`, which signals every process, with a model of Slurm's default. */
+function signalOnlyTasks(dir: string): void {
+  const installed = run(process.env, 'sh', '-c', 'dirname /usr/lib/*/slurm-wlm/proctrack_linuxproc.so')
+  const [source, base] = [join(import.meta.dirname, 'proctrack.c'), join(installed, 'proctrack_linuxproc.so')]
+  const flags = ['-shared', '-fPIC', `-Wl,--no-as-needed,-rpath,${installed}`]
+  run(process.env, 'gcc', ...flags, '-o', join(dir, 'proctrack_tasks.so'), source, base)
+  const path = join(dir, 'slurm.conf')
+  writeFileSync(path, readFileSync(path, 'utf8')
+    .replace('proctrack/linuxproc', `proctrack/tasks\nPluginDir=${dir}:${installed}`)
+    .replace(/^KillWait=.*/m, 'KillWait=30').replace('PreemptMode=CANCEL', 'PreemptMode=REQUEUE'))
+}
+
 /** With `net`, the nodes are its hosts h0 and h1, and the first has the controller. */
-export async function slurm(net?: Hosts): Promise<Slurm> {
+export async function slurm(net?: Hosts, signals: 'all' | 'tasks' = 'all'): Promise<Slurm> {
   const names = net ? [net.name(0), net.name(1)] : ['n1', 'n2']
   // In /tmp itself: the path of a socket has a hundred characters at most.
   const dir = mkdtempSync('/tmp/rz-slurm-')
   mkdirSync(join(dir, 'state'))
   const ports = await Promise.all([freePort(), freePort(), freePort()])
   writeFileSync(join(dir, 'slurm.conf'), configuration(dir, ports, names, net))
+  if (signals === 'tasks') signalOnlyTasks(dir)
   const env = { ...process.env, SLURM_CONF: join(dir, 'slurm.conf') }
   const ask = (...argv: string[]): string => run(env, ...net?.enter(0) ?? [], ...argv)
   const pidFiles = [...names.map((name) => `${name}.pid`), 'slurmctld.pid', 'munge/pid']
