@@ -155,7 +155,8 @@ export class Versions implements Part {
     const id = `${member.instance} ${seq}`
     if (uploader?.numbers.referenceOf(id, false) !== undefined) return false
     if (!member.hasEnded) return true
-    return state.artifacts.due(false).some((due) => due.calls.includes(id) && !this.#tryAt.has(attemptId(due)))
+    const due = state.artifacts.due(false).find(({ calls }) => calls.includes(id))
+    return due !== undefined && !this.#tryAt.has(attemptId(due))
   }
 
   /** Whether the version has all files of this part. */
