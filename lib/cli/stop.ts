@@ -31,7 +31,7 @@ export const stopCommand = (): Command =>
       if (status.bucket !== undefined || isCopy(found.dir, status))
         throw failure(
           `only a copy of it is here, and its head node is ${status.host}`,
-          `run this command on ${status.host}, or signal the job`,
+          `run this command on ${status.host} with the job's own --dir, or signal the job`,
         )
       const answer = await askAggregator(found.dir, 'stop').catch((error: unknown) => {
         throw failure(messageOf(error), `run the command as a user who can write to ${found.dir}`)
