@@ -29,9 +29,12 @@ export function targetsOf(process: ProcessNode): Target[] {
   return isScript ? [...below, { pid: process.pid, srun: false }] : below
 }
 
+export const isDaemon = ({ args }: ProcessNode): boolean => args.includes('--meeting')
+
 /** Also the script's own programs, but not our daemons. Parents come first, so that they start no more. */
-export function wholeScript({ pid, name, args, children }: ProcessNode): Target[] {
-  if (args.includes('--meeting')) return []
+export function wholeScript(process: ProcessNode): Target[] {
+  if (isDaemon(process)) return []
+  const { pid, name, children } = process
   const srun = name === 'srun'
   return [{ pid, srun }, ...srun || LAUNCHER_NAMES.has(name) ? [] : children.flatMap(wholeScript)]
 }

@@ -32,16 +32,18 @@ async function stopStep({ pid }: Target, env: NodeJS.ProcessEnv): Promise<void> 
   }
 }
 
-function term(pid: number): void {
+const term = (pid: number): void => signalProcess(pid, 'SIGTERM')
+
+export function signalProcess(pid: number, signal: NodeJS.Signals): void {
   try {
-    process.kill(pid, 'SIGTERM')
+    process.kill(pid, signal)
   } catch {
     // It has just gone.
   }
 }
 
 /** What lives below a process now. */
-function treeOf(root: number): ProcessNode {
+export function treeOf(root: number): ProcessNode {
   const all = listProcesses()
   const node = (pid: number): ProcessNode => {
     const found = all.find((one) => one.pid === pid)

@@ -1,13 +1,14 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import type { RankzeroError } from '../base/errors.ts'
-import { STOP_GRACE_MS } from './limits.ts'
+import { STOP_GRACE_MS, STOP_POLL_MS } from './limits.ts'
 import type { Console } from './console.ts'
 import { isFailure, type Exit } from './core-outcome.ts'
 import { wholeScript } from './core-targets.ts'
 import { underNohup } from './processes.ts'
+import { Programs } from './programs.ts'
 import { say } from '../base/terminal.ts'
 import { whyNotStarted } from './runnable.ts'
-import { stop } from './targets.ts'
+import { stop, treeOf } from './targets.ts'
 
 export interface WorkersOptions {
   command: readonly string[]
@@ -30,7 +31,13 @@ interface Worker {
   /** We sent it a signal. */
   told: boolean
   gone: boolean
+  /** Null for COMMAND without --nproc, whose traps decide what becomes of its programs. */
+  programs: Programs | null
 }
+
+/** Undefined once it has exited, when its PID may be another process's. */
+const livePid = ({ child }: Worker): number | undefined =>
+  child?.exitCode === null && child.signalCode === null ? child.pid : undefined
 
 /** Node gives children the default SIGHUP back, which would undo `nohup rankzero run …`. */
 const KEEP_NOHUP = ['/bin/sh', '-c', 'trap "" HUP; exec "$@"', 'rankzero']
@@ -38,7 +45,7 @@ const KEEP_NOHUP = ['/bin/sh', '-c', 'trap "" HUP; exec "$@"', 'rankzero']
 /**
  * The processes of COMMAND. They stay in our process group and session: a terminal's Ctrl-C reaches them
  * without us, and nothing of them is left behind when the group is killed. A worker has left when it has
- * exited, whoever still holds its pipes.
+ * exited, whoever still holds its pipes. One that is being stopped also waits for its programs.
  */
 export class Workers {
   /** All exits in time order, when the last one is gone. */
@@ -68,16 +75,18 @@ export class Workers {
     for (const worker of this.workers) {
       if (worker.gone || worker.told) continue
       worker.told = true
-      if (worker.child?.pid !== undefined) stop(worker.child.pid, this.options.envOf(worker.rank))
+      const pid = livePid(worker)
+      if (pid !== undefined) stop(pid, this.options.envOf(worker.rank), worker.programs?.targetsOf)
     }
   }
 
   /** TERM to everything that the workers have started, once each, also if a shell survives it. */
   terminateAll(): void {
     for (const worker of this.workers) {
-      if (worker.gone || worker.child?.pid === undefined) continue
+      const root = livePid(worker)
+      if (root === undefined) continue
       worker.told = true
-      stop(worker.child.pid, this.options.envOf(worker.rank), (tree) =>
+      stop(root, this.options.envOf(worker.rank), (tree) =>
         wholeScript(tree).filter(({ pid }) => !this.terminated.has(pid) && this.terminated.add(pid)))
     }
   }
@@ -90,19 +99,30 @@ export class Workers {
   /** After STOP_GRACE_MS. Only for workers that we started as a launcher; COMMAND itself is never killed. */
   killLater(): void {
     if (this.options.nproc === null || this.killer !== null) return
+    this.trackPrograms()
     this.killer = setTimeout(() => {
+      this.trackPrograms()
       for (const worker of this.workers) {
         if (worker.gone) continue
         worker.told = true
         worker.child?.kill('SIGKILL')
+        worker.programs?.kill()
       }
     }, STOP_GRACE_MS)
+  }
+
+  private trackPrograms(): void {
+    for (const worker of this.workers) {
+      const pid = livePid(worker)
+      if (pid !== undefined) worker.programs?.track(treeOf(pid))
+    }
   }
 
   private start(rank: number): Worker {
     const { options } = this
     const [file = '', ...args] = this.argv
-    const worker: Worker = { rank, child: null, told: false, gone: false }
+    const programs = rank < 0 ? null : new Programs()
+    const worker: Worker = { rank, child: null, told: false, gone: false, programs }
     const failed = (error: unknown): void => {
       this.refusal = whyNotStarted(options.command, options.envOf(rank), error)
       const { message, remedy, exit } = this.refusal
@@ -121,12 +141,23 @@ export class Workers {
       child.on('error', (error) => {
         if (child.pid === undefined) failed(error)
       })
-      child.once('exit', (code, signal) => this.left(worker, code, signal))
+      child.once('exit', (code, signal) => this.awaitPrograms(worker, () => this.left(worker, code, signal)))
     } catch (error) {
       if (worker.child === null) this.options.console?.started(rank, null)
       setImmediate(failed, error)
     }
     return worker
+  }
+
+  private awaitPrograms({ programs }: Worker, then: () => void): void {
+    if (programs === null || programs.running.length === 0) return then()
+    // Nothing else would end a program to which a trap has not forwarded the signal.
+    if (!programs.areSignaled) this.killLater()
+    const timer = setInterval(() => {
+      if (programs.running.length > 0) return
+      clearInterval(timer)
+      then()
+    }, STOP_POLL_MS)
   }
 
   private left(worker: Worker, exit: number | null, signal: string | null): void {

@@ -1,7 +1,8 @@
 /** Stopping workers and reporting their exits (docs/guide/failures.md), with shells as workers. */
-import { existsSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, expect, it, onTestFinished, vi } from 'vitest'
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { isRunning } from '../../lib/base/platform.ts'
 import { commandExit, outcomeOf, type Exit } from '../../lib/launch/core-outcome.ts'
 import { Workers, type WorkersOptions } from '../../lib/launch/workers.ts'
 import { scratch } from '../journal/helpers.ts'
@@ -131,4 +132,72 @@ it.each([
   expect(exits).toEqual([{ rank: -1, pid: 0, exit, signal: null, stopped: false }])
   expect(commandExit(exits, 'torchrun')).toEqual({ type: 'command-exit', exit, signal: null })
   expect(stderr.mock.calls.join('')).toContain('to do: ')
+})
+
+describe('a stopped worker that is a script', () => {
+  /** Counts its TERMs, and needs a moment to save. It fails if its output has no reader. */
+  const SAVES = `
+import os, signal, time
+terms = []
+signal.signal(signal.SIGTERM, lambda *_: terms.append(1))
+with open(os.environ["OUT"] + ".pid", "w") as file: file.write(str(os.getpid()))
+open(os.environ["READY"], "w").close()
+while not terms: time.sleep(0.01)
+time.sleep(0.3)
+os.write(1, b"" if os.environ.get("QUIET") else b"saved")
+with open(os.environ["OUT"], "w") as file: file.write(str(len(terms)))`
+  const TRAIN = '/usr/bin/python3 -SIc "$SAVES"'
+
+  async function stopped(script: string, options: Partial<WorkersOptions> = {}) {
+    const out = join(scratch(), 'terms')
+    const exports = `export OUT='${out}' SAVES='${SAVES}' QUIET=${script.includes('|') ? '' : '1'}`
+    const { workers } = await start([`${exports}; ${script}`], options)
+    const pid = Number(readFileSync(`${out}.pid`, 'utf8'))
+    onTestFinished(() => void (isRunning(pid, 0) && process.kill(pid, 'SIGKILL')))
+    workers.terminate()
+    return { workers, pid, terms: () => (existsSync(out) ? readFileSync(out, 'utf8') : null) }
+  }
+
+  it.each([
+    ['no trap', `${TRAIN}; :`],
+    ['a script below it', `sh -c '${TRAIN}; :'; :`],
+    ['a wrapper that forwards', `timeout --foreground 60 ${TRAIN}; :`],
+    ['a pipe', `${TRAIN} | cat >/dev/null`],
+    ['a trap that forwards and exits', `trap 'kill $!; exit 143' TERM; ${TRAIN} & wait`],
+    ['a trap that forwards and waits', `trap 'kill $!; wait' TERM; ${TRAIN} & wait`],
+  ])('with %s gives its program one TERM, and ends after it', async (_, script) => {
+    const { workers, terms } = await stopped(script)
+    expect(await workers.done).toMatchObject([{ stopped: true }])
+    expect(terms()).toBe('1')
+    expect(vi.getTimerCount()).toBe(0)
+  })
+
+  it.each([
+    ['exits', `trap 'exit 143' TERM; ${TRAIN} & wait`],
+    ['waits for its program', `trap : TERM; ${TRAIN}; :`],
+  ])('whose trap only %s has the program killed after 10 s', async (_, script) => {
+    const { workers, pid, terms } = await stopped(script)
+    workers.killLater()
+    vi.advanceTimersByTime(GRACE_MS)
+    await workers.done
+    expect([isRunning(pid, 0), terms()]).toEqual([false, null])
+  })
+
+  it('spares a daemon of rankzero', async () => {
+    const file = join(scratch(), 'pid')
+    const daemon = `/usr/bin/python3 -SIc 'import time; time.sleep(60)' --meeting m & echo $! > ${file}`
+    const { workers } = await stopped(`${daemon}; trap : TERM; ${TRAIN}; :`)
+    const pid = Number(readFileSync(file, 'utf8'))
+    onTestFinished(() => void process.kill(pid, 'SIGKILL'))
+    workers.killLater()
+    vi.advanceTimersByTime(GRACE_MS)
+    await workers.done
+    expect(isRunning(pid, 0)).toBe(true)
+  })
+
+  it('is alone in getting TERM without --nproc', async () => {
+    const { workers, pid, terms } = await stopped(`${TRAIN}; :`, { nproc: null })
+    await workers.done
+    expect([isRunning(pid, 0), terms()]).toEqual([true, null])
+  })
 })
