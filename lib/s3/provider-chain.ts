@@ -29,6 +29,7 @@ interface SdkRequest {
 }
 
 const NO_VERSION_WARNING = 'AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'
+const TIMED_OUT = `timed out after ${KEY_COMMAND_MS / 1000} s`
 const ignore = (): void => {}
 const SILENT = { debug: ignore, info: ignore, warn: ignore, error: ignore }
 const sdkState = new Mutex()
@@ -55,9 +56,11 @@ export async function fromProviderChain(access: Access, clientOf: ClientOf): Pro
       ? (await import('@aws-sdk/credential-provider-ini')).fromIni(options)
       : (await import('@aws-sdk/credential-provider-node')).defaultProvider(options)
   try {
-    return await withSdkSettings(() => provider())
+    return await withSdkSettings(() => (kind === 'profile' ? inTime(provider(), requestHandler) : provider()))
   } catch (error) {
-    const why = oneLine(messageOf(error))
+    // With several copies of @smithy/core, the SDK misses our hook, and repeats the command and its stderr.
+    const message = messageOf(error)
+    const why = message.includes('Command failed:') ? 'its credential_process failed' : oneLine(message)
     if (kind !== 'instance') {
       const remedy = requestHandler.remedy || REMEDIES[kind as string]!
       throw new RankzeroError('CONFIG', `cannot get S3 credentials from ${source}: ${why}`, remedy)
@@ -87,17 +90,28 @@ function withSdkSettings<T>(work: () => Promise<T>): Promise<T> {
   })
 }
 
+/** Keeps the timeout if the SDK misses our hook. Before its first request, only that process can hang. */
+function inTime<T>(credentials: Promise<T>, handler: RequestHandler): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => {
+      if (!handler.hasBegun) reject(new Error(`its credential_process ${TIMED_OUT}`))
+    }, KEY_COMMAND_MS)
+    void credentials.then(resolve, reject).finally(() => clearTimeout(timer))
+  })
+}
+
 /** The SDK's own `exec` has no timeout, and its errors repeat the command line and stderr. */
 async function runCredentialProcess(command: string): Promise<{ stdout: string }> {
   const answer = await ask(['sh', '-c', command], KEY_COMMAND_MS)
   if (answer?.status === 0) return answer
-  const why = answer ? `exited with status ${answer.status}` : `timed out after ${KEY_COMMAND_MS / 1000} s`
+  const why = answer ? `exited with status ${answer.status}` : TIMED_OUT
   throw new Error(`its credential_process ${why}`)
 }
 
 class RequestHandler {
   /** For the last call, if it got no answer. */
   remedy = ''
+  hasBegun = false
   readonly #clientOf: ClientOf
 
   constructor(clientOf: ClientOf) {
@@ -114,6 +128,7 @@ class RequestHandler {
     headers,
     body,
   }: SdkRequest): Promise<object> {
+    this.hasBegun = true
     const client = this.#clientOf(`${protocol}//${hostname}${port ? `:${port}` : ''}`)
     const search = new URLSearchParams(query).toString()
     const got = await client.call({ method, path: search ? `${path}?${search}` : path, headers, body })

@@ -1,5 +1,5 @@
 /** The npm package in a user's project: its formats, its types, bundlers, and its guide. */
-import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { blocksOf, commandsOf, expectShown, FILE_NAME } from '../pages.ts'
@@ -148,4 +148,27 @@ it('the guide gives the output that it shows', async () => {
   ok(await place.run([process.execPath, 'typed.mjs']))
   await until('the end of the run', 60_000, () => place.picture()?.status === 'finished')
   expect(values()).toEqual([10])
+})
+
+it('has one @smithy/core, and hides a failing credential_process with two as well', async () => {
+  const modules = join(PROJECT, 'node_modules')
+  const lock = readFileSync(join(PROJECT, 'package-lock.json'), 'utf8')
+  expect(lock.match(/node_modules\/@smithy\/core"/g)).toHaveLength(1)
+
+  // Another package manager may give rankzero a copy that the SDK does not use.
+  const split = join(place.root, 'split/node_modules/rankzero')
+  cpSync(join(modules, 'rankzero'), split, { recursive: true })
+  cpSync(join(modules, '@smithy/core'), join(split, 'node_modules/@smithy/core'), { recursive: true })
+  const config = join(place.root, 'aws-config')
+  writeFileSync(config, '[default]\ncredential_process = sh -c "echo hidden >&2; exit 3" --token hidden\n')
+  const env = { AWS_CONFIG_FILE: config, AWS_ENDPOINT_URL: 'http://127.0.0.1:9' }
+  for (const [root, why] of [
+    [join(modules, 'rankzero'), 'exited with status 3'],
+    [split, 'failed'],
+  ] as const) {
+    const command = [process.execPath, join(root, 'dist/cli/main.js'), 'runs', '--dir', 's3://bucket/runs']
+    const { stderr } = await place.run(command, env)
+    expect(stderr).toContain(`its credential_process ${why}`)
+    expect(stderr).not.toContain('hidden')
+  }
 })
