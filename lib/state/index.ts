@@ -14,6 +14,7 @@ import type { LoggedNonfinite } from '../record/nonfinite.ts'
 import type { HealthStatus, MetricStatus, NodeStatus, ParamStatus } from '../record/run-status.ts'
 import { Alerts } from './metadata/alerts.ts'
 import { Archives } from './membership/archive.ts'
+import { isOtherTraining } from './membership/restarts.ts'
 import { Artifacts } from './metadata/artifacts.ts'
 import { keepBest, withBest } from './rows/best.ts'
 import { booksOf } from './accounting/books.ts'
@@ -519,7 +520,7 @@ export class State {
     if (kind === Kind.layout) this.layout(member, seq, body)
     else if (kind === Kind.define) this.catalogue.declare(member, seq, body)
     else if (kind === Kind.open) {
-      member.edit().open = body
+      member.edit().open = isOtherTraining(member, body) ? { ...body, isOtherTraining: true } : body
       this.collapsed.set(member, body['config'])
     } else this.runMetadata.take(member, seq, kind, body)
   }

@@ -106,7 +106,7 @@ it('the programs of the guide work', async () => {
     if (['js', 'py'].includes(language)) script(place, text, FILE_NAME.exec(text)![1])
   }
   const commands = blocks.flatMap(({ text }) => commandsOf(text))
-  expect(commands).toHaveLength(6)
+  expect(commands).toHaveLength(7)
   for (const one of commands) {
     // Only the Python launcher needs the pip package.
     const PYTHONPATH = one.command.startsWith('python3') ? SITE : undefined

@@ -317,3 +317,18 @@ with rankzero.launch.open_session(${head}) as session:
   await nodes.ok(nodes.on(0, launchWith(nodes)))
   await nodes.expectRuns({ status: 'finished', values: [1] })
 })
+
+it.each([
+  [2, 1],
+  [1, 0],
+])('after restart(), seed %i replaces seed 1 with %i warnings', async (seed, warnings) => {
+  const place = newPlace(`import sys, rankzero
+rankzero.init(config={"seed": sys.argv[1]}).log({"loss": 1}, 0)
+sys.exit(int(sys.argv[2]))`)
+  const body = `await session.run([...train, '1', '1'])
+await session.restart()
+await session.run([...train, '${seed}', '0'])
+await session.end()`
+  const { stderr } = await inNode(place, body).ended
+  expect(stderr.match(/launch 2 replaced the values of 'loss'/g) ?? [], stderr).toHaveLength(warnings)
+})

@@ -24,7 +24,9 @@ function play(history: string, desk = newDesk()): Desk {
       const calls = line.split(', ')
       const trainer = new Trainer(rank, length, desk.now, ORIGINS[calls[0]!])
       const restarted = calls[0] === 'old' ? undefined : calls[0] === 'restarted'
-      trainer.say(Kind.open, { source: 'test', restarted }, desk.now)
+      const option = (name: string) => calls.find((call) => call.startsWith(`${name}=`))?.split('=')[1]
+      const labels = { name: option('name'), config: { seed: option('seed') } }
+      trainer.say(Kind.open, { source: option('source') ?? 'test', restarted, ...labels }, desk.now)
       for (const [name, steps] of calls.map((call) => call.split(' ') as [string, string?])) {
         const [from = 0, to = from] = steps?.split('-').map(Number) ?? []
         const values = Object.fromEntries(name.split('+').map((metric) => [metric, 1]))
@@ -52,6 +54,14 @@ it.each([
   ['loss 0-9, val 4 | loss 0-9, val 8', '2 loss'],
   ['loss 50-59, val 0-3 | loss 50-59, val 1', '2 loss'],
   ['a 0 | a 0 | a 0 | a 0 | a 0', '3 a,4 a,5 a'],
+  ['name=a, loss 0-2 | restarted, name=b, loss 0-2', '2 loss'],
+  ['seed=1, loss 0 & loss 0 | restarted, seed=2, loss 0 & restarted, loss 0', '2 loss'],
+  [
+    'seed=1, loss 0 | restarted, seed=1, loss 0 | restarted, seed=2, loss 0 | restarted, seed=2, loss 0',
+    '3 loss',
+  ],
+  ['seed=1, loss 0-2 | restarted, seed=2, loss 3-4', undefined],
+  ['name=a, loss 0-2 | restarted, source=torchelastic, name=b, loss 0-2', undefined],
   ['loss 0-2, loss 0-2', undefined],
   ['loss 0-2 | loss 1-4', undefined],
   ['loss 0-2 | loss 2-4 | loss 2-6', undefined],

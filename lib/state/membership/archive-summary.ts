@@ -85,6 +85,7 @@ export function freshLaunchesOf(members: readonly Member[]): Launch[] {
   return [...new Set(members.map(({ launch }) => launch))].flatMap((launch) => {
     if (launch?.kind !== 'ranks') return []
     const ranks = launch.members.filter(({ isChild, isInherited }) => !isChild && !isInherited)
+    if (ranks.some((one) => one.unpack().open?.['isOtherTraining'] === true)) return launch
     const restarted = ranks.map((one) => one.unpack().open?.['restarted'])
     return restarted.includes(false) && !restarted.includes(true) ? launch : []
   })
