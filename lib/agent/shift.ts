@@ -44,6 +44,8 @@ import { Uplink } from './uplink/uplink.ts'
 
 const UNREACHABLE = 'cannot reach the head node, so this node keeps its data and continues to try. Check '
   + 'that the job has started there, and that both nodes share the runs directory or RANKZERO_SECRET_FILE'
+const IN_SCRIPT = '. If a script starts mpirun with no rank on its own host, put rankzero run '
+  + 'directly before mpirun, and not before the script'
 const SEPARATE = 'cannot reach the head node, so this node stores its part of the run separately. Give '
   + 'the job a head (RANKZERO_HEAD), and share the runs directory or RANKZERO_SECRET_FILE between the nodes'
 
@@ -340,7 +342,9 @@ export class Shift {
     this.#head.look(now, this.#termAt === null ? wanted : [], run, isGuest)
     this.#connectedAt = core.live ? now : Math.max(this.#connectedAt, this.#seeker.replayAt)
     if (!wanted.some(({ origin }) => (origin.guest || this.#isAway) && !origin.pod)) this.#connectedAt = now
-    if (now - this.#connectedAt >= HEAD_WARNING_MS) this.#warn(UNREACHABLE, true)
+    if (now - this.#connectedAt < HEAD_WARNING_MS) return
+    const { RANKZERO_UNDECLARED: isScript, OMPI_COMM_WORLD_RANK: mpiRank } = this.#options.env
+    this.#warn(isScript && mpiRank ? UNREACHABLE + IN_SCRIPT : UNREACHABLE, true)
   }
 
   #answerExits(now: number): void {

@@ -25,5 +25,8 @@ await runToExit(async () => {
       await uploads.send(order)
     })
   }
+  if (process.env['OMPI_COMM_WORLD_RANK'] !== undefined) {
+    (await import('../logger/open-mpi.ts')).restoreOpenMpiCopies(process.env)
+  }
   return (await import('./commands.ts')).runCommand(argv)
 })

@@ -148,9 +148,12 @@ const NEEDED_IF_SET = ['RANKZERO_ATTACHED', 'RANKZERO_TAKE']
 
 /**
  * One line for the user when COMMAND starts ranks on other hosts without our variables; null when it passes
- * them, or stays on this host. `inAllocation`: a batch system carries the environment.
+ * them, or stays on this host. `inAllocation`: a batch system carries the environment. `needsPath`: `--take`
+ * is on, and Python finds this installation's hooks only through PYTHONPATH.
  */
-export function remoteHint(call: LauncherCall | null, inAllocation: boolean, env: Env = {}): string | null {
+export function remoteHint(
+  call: LauncherCall | null, inAllocation: boolean, env: Env = {}, needsPath = false,
+): string | null {
   if (call === null) return null
   const names = [...ALWAYS_NEEDED, ...NEEDED_IF_SET.filter((name) => env[name])]
   if (call.name === 'srun' && valuesOf(call.args, ['--export']).some((list) => !/\bALL\b/.test(list))) {
@@ -160,10 +163,11 @@ export function remoteHint(call: LauncherCall | null, inAllocation: boolean, env
     return 'deepspeed does not pass RANKZERO_* variables to other hosts; '
       + `add ${names.join(', ')} as NAME=VALUE to .deepspeed_env`
   }
-  const passes = inAllocation || call.args.some((word) => word.includes('RANKZERO_RUN'))
-  if (!MPI.has(call.name) || passes || !namesHosts(call.args)) return null
-  return `mpirun passes the environment only to ranks on this host; for other hosts, add: `
-    + [...names, 'PYTHONPATH'].map((name) => `-x ${name}`).join(' ')
+  const passes = inAllocation || [...call.args, env.OMPI_MCA_mca_base_env_list ?? '']
+    .some((word) => word.includes('PYTHONPATH'))
+  if (!MPI.has(call.name) || !needsPath || passes || !namesHosts(call.args)) return null
+  return 'Open MPI does not pass PYTHONPATH to other hosts, so --take works there only if pip has installed '
+    + 'rankzero; otherwise add: -x PYTHONPATH'
 }
 
 /** Whether the launcher may start ranks on other hosts than this one. */

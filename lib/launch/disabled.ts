@@ -3,6 +3,7 @@ import { constants } from 'node:os'
 import { freePort, pythonDir, pythonPath, takerDir, workerEnv } from './command.ts'
 import { outcomeOf, statusOf } from './core-outcome.ts'
 import type { SuperviseOptions } from './job.ts'
+import { withOpenMpiCopies } from './open-mpi.ts'
 import { whyNotRunnable } from './runnable.ts'
 import { listen, type Heard } from './signals.ts'
 import { Workers } from './workers.ts'
@@ -18,7 +19,8 @@ export async function runDisabled(options: SuperviseOptions): Promise<number> {
   const { command, nproc, onFailure } = options
   const missing = whyNotRunnable(command, options.env)
   if (missing !== null) throw missing
-  const env = disabledEnv(options)
+  const remote = { RANKZERO_STARTUP: options.take.length > 0 ? (takerDir() ?? undefined) : undefined }
+  const env = withOpenMpiCopies(disabledEnv(options), options.secrets, remote)
   const port = nproc === null ? 0 : await freePort()
   const heard = ({ passOn, again, isRepeat }: Heard): void => {
     if (passOn && !isRepeat) workers.terminate()

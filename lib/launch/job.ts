@@ -7,6 +7,7 @@ import { readEndpoint } from '../ledger/run-directory.ts'
 import { statusPath } from '../ledger/run-paths.ts'
 import { monotonicMs, sleep, wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
+import { installation } from '../base/installation.ts'
 import { jobRunsPath } from '../journal/job-runs.ts'
 import { bootId, procStart } from '../journal/index.ts'
 import { END_LOOK_MS, END_POLL_MS } from '../delivery/limits.ts'
@@ -33,6 +34,7 @@ import {
 } from './finish.ts'
 import { meetingAside } from './meeting.ts'
 import type { Run } from './open.ts'
+import { withOpenMpiCopies } from './open-mpi.ts'
 import { Peers } from './peers.ts'
 import { plural, say } from '../base/terminal.ts'
 import { reportReplay } from './replay.ts'
@@ -191,7 +193,9 @@ export class Job {
     this.named = run.run
     const call = launcherOf(options.command)
     this.launcher = call?.name ?? null
-    const hint = remoteHint(call, IN_ALLOCATION.some((name) => options.env[name] !== undefined), options.env)
+    const inAllocation = IN_ALLOCATION.some((name) => options.env[name] !== undefined)
+    const needsPath = options.take.length > 0 && installation().by !== 'pip'
+    const hint = remoteHint(call, inAllocation, options.env, needsPath)
     if (hint !== null) say(hint)
     this.before = before
     this.findings = new FindingPrinter(options.env)
@@ -268,9 +272,13 @@ export class Job {
     if (nproc !== null && mode !== 'raw') {
       this.console = new Console(mode, nproc, await this.consoleDir(), child['RANKZERO_CAPTURE'] === '1')
     }
+    const alone = withOpenMpiCopies(child, secrets, {
+      ...this.peers !== null && !child['RANKZERO_HEAD'] && { RANKZERO_HEAD: hostname() },
+      ...take.includes('comet') && env['COMET_API_KEY'] && { COMET_API_KEY: NO_API_KEY },
+    })
     this.workers = new Workers({
       command, nproc, onFailure, console: this.console,
-      envOf: (rank) => rank < 0 ? child : workerEnv(child, rank, nproc ?? 1, port),
+      envOf: (rank) => rank < 0 ? alone : workerEnv(child, rank, nproc ?? 1, port),
       onExit: (exit) => this.left(exit),
     })
     this.exits = this.workers.done

@@ -138,7 +138,7 @@ export class Peers implements RunLog {
     if (launch === null) return
     if (claims[0]?.isHead === false) this.#waitingSince ??= monotonicMs()
     if (claims.some(({ isHead }) => isHead)) this.#useOwnRun()
-    if (needsDeclaration) return
+    if (needsDeclaration && !launch.isOpenMpi) return
     if (!this.#isSettled && this.#search?.at !== launch.at) this.#findHead(launch)
     if (!launch.isHead || launch.ranks >= launch.world || this.#exit !== null) return
     const isOffered = before?.isHead === true && before.at === launch.at
@@ -241,7 +241,8 @@ function decisionOf(events: readonly JobLine[], pids: readonly number[]): Decisi
   return { base, verdict, followsTraining, labels, order: 0 }
 }
 
-const missingIn = ({ world, ranks }: NodeLaunch): number => world - ranks
+/** The ranks whose supervisors have yet to join. */
+const missingIn = ({ world, ranks, isOpenMpi }: NodeLaunch): number => (isOpenMpi ? 0 : world - ranks)
 
 /** Another rendezvous ID, or another process with a known rank, begins the next launch. */
 export function newestLaunch(claims: readonly (NodeClaim & { at: number })[]): NodeLaunch | null {

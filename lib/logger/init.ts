@@ -16,6 +16,7 @@ import { isRestarted } from './attach.ts'
 import { ChildRun } from './child-run.ts'
 import { DisabledRun } from './disabled-run.ts'
 import { readFacts, withoutEndedRun, withSupervisorAbove } from './facts.ts'
+import { restoreOpenMpiCopies } from './open-mpi.ts'
 import { findParent, forkRequest } from './fork.ts'
 import { attachWithLaunch } from './launch-key.ts'
 import { parseMesh } from './mesh.ts'
@@ -118,6 +119,7 @@ function sharedKey({ env, identity }: Who, options: InitOptions): string | null 
 }
 
 function whoAmI(options: InitOptions): Who {
+  restoreOpenMpiCopies(process.env)
   const facts = readFacts()
   const env = withSupervisorAbove({ ...process.env }, facts)
   const { rank, worldSize, localRank, key, resume } = options

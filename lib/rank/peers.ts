@@ -35,6 +35,8 @@ export interface NodeClaim {
   pid: number
   /** The launch lasts as long as this process: the launcher, or else the rank. */
   holder: [pid: number, start: number]
+  /** Open MPI starts the other nodes' ranks, which know the run already. It only has to accept them. */
+  isOpenMpi?: true
 }
 
 /** The rendezvous ID in a peer's journals. Its agent replaces it with the head's, once that is known. */
@@ -54,19 +56,28 @@ export function nodeClaimOf(
   // On another host, an ancestor may have the supervisor's PID.
   const isBelow =
     mark.endsWith(`:${facts.bootId}`) && facts.ancestors.some((one) => mark.startsWith(`${one.pid}:`))
-  if (!isBelow || host === '' || (local === null && LOOPBACK.test(host))) return null
-  if (CLUSTER_RANKS.some((name) => env[name] !== undefined)) return null
+  if (!isBelow) return null
   const { pid, start } = launcherAbove(facts) ?? { pid: facts.pid, start: facts.procStart }
-  const address = `${masterAddress(host, port, facts)} ${world}`
-  return {
-    rendezvous: meetingAt('master', env.TORCHELASTIC_RUN_ID ?? '', address, facts.uid),
-    host,
-    isHead: rank === 0 || (local === null ? isOwnHost(host) : rank === localRank),
+  const own = {
     rank,
     world,
     first: local === null ? rank : rank - localRank,
     count: local ?? 1,
     pid: facts.pid,
-    holder: [pid, start],
+    holder: [pid, start] as NodeClaim['holder'],
+  }
+  // In a Slurm allocation of several nodes, the run accepts them from the start.
+  if (env.OMPI_COMM_WORLD_RANK !== undefined && !env.RANKZERO_STEPS) {
+    const rendezvous = meetingAt('master', 'openmpi', mark, facts.uid)
+    return { ...own, rendezvous, host: '', isHead: true, isOpenMpi: true }
+  }
+  if (host === '' || (local === null && LOOPBACK.test(host))) return null
+  if (CLUSTER_RANKS.some((name) => env[name] !== undefined)) return null
+  const address = `${masterAddress(host, port, facts)} ${world}`
+  return {
+    ...own,
+    rendezvous: meetingAt('master', env.TORCHELASTIC_RUN_ID ?? '', address, facts.uid),
+    host,
+    isHead: rank === 0 || (local === null ? isOwnHost(host) : rank === localRank),
   }
 }

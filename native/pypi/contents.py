@@ -21,7 +21,8 @@ SITECUSTOMIZE = "lib/python/take/sitecustomize.py"
 STARTUP = "_rankzero_startup"
 STARTUP_LINE = (
     "import os, sys, time; vars(sys).setdefault('_rankzero_started', time.time()); "
-    "os.environ.get('RANKZERO_STARTUP', '') not in ('', *sys.path[:1]) and __import__(%r)\n"
+    "(os.environ.get('RANKZERO_STARTUP') or os.environ.get('OMPI_COMM_WORLD_RANK') "
+    "and os.environ.get('OMPI_RANKZERO_STARTUP') or '') not in ('', *sys.path[:1]) and __import__(%r)\n"
     % STARTUP
 )
 """For a .pth file. It notes when Python started, for provenance. It does nothing else outside

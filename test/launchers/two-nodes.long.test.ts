@@ -4,9 +4,6 @@ import { STORAGES, training, TwoNodes } from './two-nodes.ts'
 
 const STATIC = 'torchrun --nnodes 2 --node-rank $NODE --master-addr h0 --master-port 29500'
 const MACHINES = '--num_machines 2 --machine_rank $NODE --main_process_ip h0 --main_process_port 29500'
-const EXPORTS = ['RUN', 'MEETING', 'DIR', 'SECRET_FILE', 'HEAD', 'ATTACHED', 'TAKE'].map(
-  (name) => `-x RANKZERO_${name}`,
-)
 
 const STARTS = [
   { start: 'static torchrun', command: STATIC },
@@ -20,7 +17,7 @@ const STARTS = [
   { start: 'srun', command: 'srun python', isOnce: true },
   {
     start: 'mpirun',
-    command: `mpirun.openmpi -H h0,h1 ${EXPORTS.join(' ')} -x PYTHONPATH python`,
+    command: 'mpirun.openmpi -H h0,h1 -x RANKZERO_RUN -x PYTHONPATH python',
     isOnce: true,
   },
   {

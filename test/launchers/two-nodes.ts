@@ -72,9 +72,11 @@ export class TwoNodes {
     const login = Object.entries(nodes.#env).map(([name, value]) => `${name}='${value}'`)
     nodes.write(
       'bin/ssh',
-      `#!/bin/bash\nuntil [ "$1" = h1 ]; do shift || exit 255; done; shift\n` +
+      `#!/bin/bash\nh0='${nodes.net.enter(0).join(' ')}' h1='${nodes.net.enter(1).join(' ')}'\n` +
+        `h2='${nodes.net.enter(2).join(' ')}'\n` +
+        `until [[ $1 = h[012] ]]; do shift || exit 255; done; enter=\${!1}; shift\n` +
         `while [ "$1" = -o ]; do shift 2; done\n` +
-        `exec ${nodes.net.enter(1).join(' ')} env -i ${login.join(' ')} bash -c "$*"\n`,
+        `exec $enter env -i ${login.join(' ')} bash -c "$*"\n`,
     )
     return nodes
   }

@@ -20,7 +20,8 @@ it.each([
   ['a launch on one node', claimOf(byHand(1, 2)), undefined],
   ['declared nodes', claimOf({ ...torchrun(2), RANKZERO_UNDECLARED: undefined }), undefined],
   ['srun below the wrapper', claimOf({ ...torchrun(2), SLURM_STEP_ID: '0' }), undefined],
-  ['mpirun below the wrapper', claimOf({ ...torchrun(2), ...byMpirun(1, 2, 0, 1) }), undefined],
+  ['Open MPI below the wrapper', claimOf({ ...torchrun(2), ...byMpirun(1, 2, 0, 1) }), true],
+  ['MPICH below the wrapper', claimOf({ ...torchrun(2), PMI_RANK: '1' }), undefined],
   ['ssh below the wrapper', claimOf({ ...torchrun(2), RANKZERO_SUPERVISOR: '55:1:boot' }), undefined],
   ['the same PID on another host', claimOf({ ...torchrun(2), RANKZERO_SUPERVISOR: '5:1:other' }), undefined],
 ])('tells whether its node is the head: %s', (_, claim, isHead) => {

@@ -10,10 +10,12 @@
 Each process writes to a journal in shared memory, which the node's agent delivers. The client uses only the
 standard library and opens no socket.
 """
+import os
 import sys
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, Callable, List, Mapping, Optional, Union
 
+from ._base import open_mpi as _open_mpi
 from ._base.version import __version__ as __version__
 from ._logger import current, start as _start, stopping as _stopping
 from ._logger.start import init
@@ -21,13 +23,13 @@ from .errors import RankzeroError
 from .types import Run
 
 if TYPE_CHECKING:
-    import os
-
     from ._reader.live_frame import LiveFrame
     from ._reader.registry import Artifacts
     from .reading import RunReader, Runs
 
 __all__ = ["RankzeroError", "Run", "artifacts", "end", "init", "log", "read", "runs", "should_stop", "show"]
+
+_open_mpi.restore_copies(os.environ)
 
 run: Optional[Run]
 """The active run of this process, or None before `init()` and after `end()`."""

@@ -30,7 +30,6 @@ INTEGRATIONS = (
     "lightning.pytorch.loggers.{}",
     "pytorch_lightning.loggers.{}",
 )
-TAKEN = [name.strip() for name in os.environ.get("RANKZERO_TAKE", "").split(",") if name.strip()]
 REPORTED = set()
 
 
@@ -164,12 +163,19 @@ def go_on():
 
 def install():
     vars(sys).setdefault("_rankzero_started", time.time())  # See _logger/provenance.py.
-    for each in TAKEN:
+    is_first = os.name == "posix" and ALIAS not in sys.modules
+    if is_first and "OMPI_COMM_WORLD_RANK" in os.environ:
+        try:
+            load_aliased("_base.open_mpi").restore_copies(os.environ)
+        except Exception as error:
+            report("Open MPI support", error)
+    taken = [name.strip() for name in os.environ.get("RANKZERO_TAKE", "").split(",") if name.strip()]
+    for each in taken:
         if each.rstrip("+") in MODULES:
             sys.meta_path.insert(0, Taker(each.rstrip("+"), each.endswith("+")))
-    if os.name == "posix" and ALIAS not in sys.modules:
+    if is_first:
         try:
-            for tracker in {each.rstrip("+") for each in TAKEN}.intersection(INTEGRATED):
+            for tracker in {each.rstrip("+") for each in taken}.intersection(INTEGRATED):
                 watch_integrations(tracker)
             load_aliased("_diagnosis.boot").boot(report)
         except Exception as error:

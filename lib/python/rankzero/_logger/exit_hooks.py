@@ -196,5 +196,5 @@ def _note_exit(status: Any) -> None:
 
 
 # `sys.exit(main())` looks the function up before init(), and a launch script may retry that failure.
-if "RANKZERO_SUPERVISOR" in os.environ:
+if "RANKZERO_SUPERVISOR" in os.environ or "OMPI_RANKZERO_SUPERVISOR" in os.environ:
     _chain_exits()

@@ -46,22 +46,31 @@ def node_claim_of(
     # On another host, an ancestor may have the supervisor's PID.
     is_same_host = mark.endswith(":" + facts.boot_id)
     is_below = is_same_host and any(mark.startswith("%d:" % one.pid) for one in facts.ancestors)
-    if not is_below or not host or (local is None and re.fullmatch(LOOPBACK, host)):
-        return None
-    if any(name in env for name in CLUSTER_RANKS):
+    if not is_below:
         return None
     launcher = launcher_above(facts)
-    address = "%s %d" % (master_address(host, port, facts), world)
-    return {
-        "rendezvous": digest_of("master", env.get("TORCHELASTIC_RUN_ID", ""), address, str(facts.uid)),
-        "host": host,
-        "isHead": rank == 0 or (is_own_host(host) if local is None else rank == identity.local_rank),
+    own = {
         "rank": rank,
         "world": world,
         "first": rank if local is None else rank - identity.local_rank,
         "count": local or 1,
         "pid": facts.pid,
         "holder": [launcher.pid, launcher.start] if launcher else [facts.pid, facts.proc_start],
+    }
+    # In a Slurm allocation of several nodes, the run accepts them from the start.
+    if "OMPI_COMM_WORLD_RANK" in env and not env.get("RANKZERO_STEPS"):
+        rendezvous = digest_of("master", "openmpi", mark, str(facts.uid))
+        return {**own, "rendezvous": rendezvous, "host": "", "isHead": True, "isOpenMpi": True}
+    if not host or (local is None and re.fullmatch(LOOPBACK, host)):
+        return None
+    if any(name in env for name in CLUSTER_RANKS):
+        return None
+    address = "%s %d" % (master_address(host, port, facts), world)
+    return {
+        **own,
+        "rendezvous": digest_of("master", env.get("TORCHELASTIC_RUN_ID", ""), address, str(facts.uid)),
+        "host": host,
+        "isHead": rank == 0 or (is_own_host(host) if local is None else rank == identity.local_rank),
     }
 
 
