@@ -40,6 +40,13 @@ for (const [version, mpirun] of Object.entries(MPIRUN)) {
   }
 }
 
+it('a script calls mpirun twice, on separate disks', async (context) => {
+  const nodes = await TwoNodes.make(context, 'separate disks')
+  const line = `mpirun.openmpi --bind-to none -H h0,h1 ${PYTHON} job.py model`
+  await nodes.ok(nodes.on(0, `rankzero run -- bash -c '${line} && ${line} --first 4; exit $?'`))
+  await nodes.expectRuns(training('model', { steps: 8 }))
+})
+
 it('Node ranks join the run of a script', async (context) => {
   const nodes = await TwoNodes.make(context)
   nodes.write(
