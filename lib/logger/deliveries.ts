@@ -36,7 +36,11 @@ export interface Delivery {
   run: string | null
   /** Its exit does not wait longer for uploads. */
   hasFailed: boolean
+  rank: number
 }
+
+const NO_AGGREGATOR = ' No aggregator was found, and only rank 0 starts one. If rank 0 does not call init(), '
+  + 'start the job with rankzero run.'
 
 let waiting: Delivery[] = []
 let hooked = false
@@ -110,9 +114,11 @@ function timeoutWarning(one: Delivery): string {
   const left = leftOf(one)
   const artifacts = lastArtifact === null ? '' : `\nrankzero: artifact ${lastArtifact}, and earlier ones, `
     + 'may not be stored yet; rankzero audit lists what is missing'
+  const advice = one.rank > 0 && one.mark !== null && runIdOf(one) === null ? NO_AGGREGATOR : ''
   return left > 0
     ? `${left} of ${last} records were not delivered within ${timeoutMs / 1000} s. They remain in `
-      + `${path} and the agent keeps delivering them; if it stops first, run rankzero sync.${artifacts}`
+      + `${path} and the agent keeps delivering them; if it stops first, run rankzero sync.${advice}`
+      + artifacts
     : `the run has not ended within ${timeoutMs / 1000} s (RANKZERO_EXIT_TIMEOUT). It continues in the `
       + `background; if this container stops first, finish it with: rankzero sync --all --dir ${dir}`
 }

@@ -11,7 +11,7 @@ const NEW_RUN_REASONS: Texts = {
   config: "its config is not known to equal that of the job's first run",
   script: "it runs another script, and no config ties it to the job's first run alone",
   arguments: "it has other arguments than the job's first run",
-  repeat: 'it repeats a command that has succeeded',
+  repeat: 'it repeats a command that is not known to have failed',
 }
 const SHARING = "To share a run, pass the same key with resume: 'allow' to init() in each program."
 const SHARING_BY_FLAGS = 'To share a run, pass --key KEY --resume allow to rankzero run.'

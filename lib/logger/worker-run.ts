@@ -287,6 +287,7 @@ export class WorkerRun implements Run {
       this.#delivery = waitLater({
         path: journal.path, last, keeper: this.#keeper, timeoutMs: exitTimeoutMs, say, pod: this.#pod,
         isFirst: this.localRank === 0, dir: this.#facts.dir, lastArtifact: this.#recorder.lastArtifact,
+        rank: this.rank,
       }, exit)
     } else {
       this.#pod?.end()

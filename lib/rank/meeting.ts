@@ -83,7 +83,7 @@ function meetingValue(env: Env, facts: Facts, identity: Identity): [MeetingSourc
     return ['slurm', `${env.SLURM_JOB_ID}.${env.SLURM_STEP_ID}${inner ? ` ${spelled(inner, facts)}` : ''}`]
   }
   if (identity.launcher === 'torchelastic' && env.TORCHELASTIC_RUN_ID !== 'none') {
-    return ['torchelastic', env.TORCHELASTIC_RUN_ID ?? '']
+    return ['torchelastic', elasticId(env, facts, identity)]
   }
   if (identity.worldSize === 1) return ['alone', alone]
 
@@ -104,12 +104,25 @@ function meetingValue(env: Env, facts: Facts, identity: Identity): [MeetingSourc
 /** What torchrun uses without `--rdzv-id`, and with `--standalone`. */
 const UNNAMED_RENDEZVOUS = /^(none|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})$/
 
+const hasAllRanks = (identity: Identity): boolean =>
+  identity.localWorldSize === identity.worldSize && identity.source !== 'argument'
+
+/**
+ * Scripts often hard-code `--rdzv-id`, so the launcher's process is added if it has all ranks and may not
+ * restart them with further nodes. The endpoint would not do: the nodes of one job may spell it differently.
+ */
+function elasticId(env: Env, facts: Facts, identity: Identity): string {
+  const [name, launcher] = [env.TORCHELASTIC_RUN_ID ?? '', launcherAbove(facts)]
+  const isFixed = hasAllRanks(identity) && env.TORCHELASTIC_MAX_RESTARTS === '0'
+  if (launcher === null || !isFixed || UNNAMED_RENDEZVOUS.test(name)) return name
+  return `${name} ${spelled(launcher, facts)}`
+}
+
 /** A launcher within a Slurm step that has all ranks of its job. A named rendezvous may gain nodes. */
 function standaloneLauncher(env: Env, facts: Facts, identity: Identity): ProcessFact | null {
   const launcher = launcherAbove(facts)
-  const isWhole = identity.localWorldSize === identity.worldSize && identity.source !== 'argument'
   const isUnnamed = UNNAMED_RENDEZVOUS.test(env.TORCHELASTIC_RUN_ID ?? 'none')
-  return isWhole && isUnnamed && launcher?.name !== 'slurmstepd' ? launcher : null
+  return hasAllRanks(identity) && isUnnamed && launcher?.name !== 'slurmstepd' ? launcher : null
 }
 
 /**

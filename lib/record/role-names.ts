@@ -33,7 +33,8 @@ export function uniqueAxisNames(
 }
 
 export const CONFLICT_FIX =
-  'Give each group of processes its own role, as in init(role="rollout"), or use rank="auto" for a pool'
+  'Give each torchrun job a unique --rdzv-id. Within one job, give each group of processes its own role, ' +
+  'as in init(role="rollout"), or use rank="auto" for a pool'
 
 /** The warning about processes whose points are rejected because another one holds their rank. */
 export function conflictWarning(members: readonly MemberStatus[] = []): string[] {

@@ -154,3 +154,15 @@ describe('the rank table of Python is that of TypeScript', () => {
     expectSame(Array.from({ length: rounds(4000) }, () => randomCase(next)))
   })
 })
+
+it('both clients tell the same jobs with one --rdzv-id apart', () => {
+  const ancestors = [[{ pid: 50, start: 5, name: 'pt_elastic' }], []]
+  const envs = ['1', '0'.repeat(8) + '-0000'.repeat(4) + '0'.repeat(8)].flatMap((id) =>
+    ['0', '3'].flatMap((restarts) => ['2', '4'].map((world) => ({
+      RANK: '0', LOCAL_RANK: '0', LOCAL_WORLD_SIZE: '2', WORLD_SIZE: world,
+      TORCHELASTIC_RUN_ID: id, TORCHELASTIC_MAX_RESTARTS: restarts,
+    }))))
+  expectSame(envs.flatMap((env) => ancestors.flatMap((above) => [{}, { rank: 0, worldSize: 2 }].map(
+    (explicit) => ({ env, explicit, facts: { pid: 7, procStart: 1, bootId: 'b', uid: 1, ancestors: above } }),
+  ))))
+})

@@ -90,6 +90,20 @@ describe('meeting id', () => {
     expect(all[0]!.from).toBe('launcher')
   })
 
+  it.each([
+    ['on one node', {}, 'pt_elastic', {}, 2],
+    ['that may restart with more nodes', { TORCHELASTIC_MAX_RESTARTS: '3' }, 'pt_elastic', {}, 1],
+    ['on several nodes', { WORLD_SIZE: '4' }, 'pt_elastic', {}, 1],
+    ['that are not visible', {}, 'python', {}, 1],
+    ['whose ranks are arguments', {}, 'pt_elastic', { rank: 0, worldSize: 2 }, 1],
+    ['with a generated ID', { TORCHELASTIC_RUN_ID: crypto.randomUUID() }, 'pt_elastic', {}, 1],
+  ])('of two launchers with one --rdzv-id, %s', (_, extra, name, explicit, count) => {
+    const envs = ranks(2, { TORCHELASTIC_RUN_ID: '1', TORCHELASTIC_MAX_RESTARTS: '0', ...extra })
+    const jobs = [50, 51].map((pid) =>
+      envs.map((env, i) => meet(env, facts(10 * pid + i, process(pid, name)), explicit)))
+    expect([...jobs, jobs.flat()].map(distinct)).toEqual([1, 1, count])
+  })
+
   it('is another one for another launcher process with the same pid', () => {
     const [env] = ranks(2)
     const reused = facts(7, { pid: 50, start: 999, name: 'mpirun' })

@@ -123,3 +123,57 @@ describe('a later attempt', () => {
     expect(lostAfter(NODE_LOST_MS)).toEqual([])
   })
 })
+
+describe('a node that dies while the aggregator lives', () => {
+  let count = 0
+  function joined(node: string, rank: number, worldSize: number, more = {}): Sender {
+    const origin = { worldSize, node, bootId: node, startedAt: desk.now, ...more }
+    const one = new Sender(originOf(`${++count}`.padStart(32, 'b'), rank, origin))
+    desk.join(one)
+    return one
+  }
+
+  /** Node `b` has a supervisor and falls silent. `after` has the node of each rank of the next attempt. */
+  function resume(after: (string | null)[], hasLogger = true) {
+    desk = new Desk()
+    const since = desk.now
+    desk.note('term', { term: 1, host: 'a' })
+    const first = joined('a', 0, 2)
+    const dead = [joined('b', 0, 1, { role: 'supervisor' }), ...hasLogger ? [joined('b', 1, 2)] : []]
+    for (const one of dead) desk.beat(one)
+    const diedAt = desk.now
+    desk.now += 1000
+    desk.end(first)
+    desk.now += 1000
+    for (const [rank, node] of after.entries()) if (node !== null) desk.end(joined(node, rank, after.length))
+    const lostAfter = (ms: number) =>
+      lostMembers(desk.state, { now: diedAt + ms, since, host: 'a', closing: false })
+    return { dead, lostAfter }
+  }
+
+  test.each([
+    ['another node', ['a', 'c'], true],
+    ['the same host name', ['a', 'b'], true],
+    ['fewer nodes', ['a'], true],
+    ['only rank 0 logging', ['a', null], false],
+  ])('does not keep the run open after a resume with %s', (_, after, hasLogger) => {
+    const { dead, lostAfter } = resume(after, hasLogger)
+    expect(lostAfter(NODE_LOST_MS / 2)).toEqual([])
+    expect(desk.state.roster.someoneLives()).toBe(true)
+    const notes = lostAfter(NODE_LOST_MS)
+    expect(ofWhom(notes)).toEqual(dead.map(({ instance }) => instance))
+    desk.now += NODE_LOST_MS
+    desk.commit(notes)
+    desk.commit(desk.state.drain(desk.now))
+    expect(desk.state.roster.someoneLives()).toBe(false)
+    expect(desk.state.members().filter(({ state }) => state === 'rank-conflict')).toEqual([])
+  })
+
+  test('is waited for without a resume, if its rank is not taken over, or if it was heard since', () => {
+    expect(resume([], false).lostAfter(10 * NODE_LOST_MS)).toEqual([])
+    expect(resume(['a', null]).lostAfter(10 * NODE_LOST_MS)).toEqual([])
+    const { dead, lostAfter } = resume(['a', 'c'])
+    for (const one of dead) desk.beat(one)
+    expect(lostAfter(10 * NODE_LOST_MS)).toEqual([])
+  })
+})

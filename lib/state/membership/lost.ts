@@ -7,6 +7,7 @@
  * They are revised by what the agent says should it come back after all (index.ts).
  */
 import { slackOf } from '../../base/cadence.ts'
+import { greatest } from '../../base/extremes.ts'
 import { NODE_LOST_MS } from '../../session/limits.ts'
 import type { State } from '../index.ts'
 import type { Member } from '../model.ts'
@@ -29,6 +30,7 @@ export function lostMembers(state: State, facts: LostFacts): NoteDraft<'ended'>[
   const moved = [...state.heads].some((other) => other !== host)
   const waited = now - since >= NODE_LOST_MS * slackOf(state.worldSize())
   const replaced = replacedMembers(state, facts, waited)
+  for (const { instance } of leftBehind(state, facts)) replaced.add(instance)
   const timedOut = waited && (moved || closing)
   if (!timedOut && replaced.size === 0) return []
   return asEnded(state, now, (view) =>
@@ -60,6 +62,28 @@ function replacedMembers(state: State, { since, host }: LostFacts, waited: boole
   const isReplaced = (node: string): boolean =>
     restarted.has(node) || !needed.has(node) || (node !== host && state.heads.has(node))
   return new Set(unheard.filter((one) => isReplaced(one.unpack().origin.node)).map((one) => one.instance))
+}
+
+/**
+ * Members of nodes that fell silent before the job was started again under this same aggregator. A node with
+ * a rank that nobody has taken over may only be cut off, so it is waited for.
+ */
+function leftBehind(state: State, { now, since }: LostFacts): Member[] {
+  const { roster } = state
+  const heardAt = (one: Member): number => Math.max(since, one.soft?.at ?? one.unpack().joinedAt)
+  const silentBefore = now - NODE_LOST_MS * slackOf(state.worldSize())
+  const silent = roster.recent.filter((one) => !one.hasEnded && heardAt(one) <= silentBefore)
+  if (silent.length === 0) return []
+
+  const owners = roster.recent.filter((one) => one.rank?.isPool === false && !one.isChild)
+  const newest = new Map(owners.map((one) => [one.rank, one]))
+  const restarts = owners.filter((one) => newest.get(one.rank) !== one && roster.isMain(one.unpack().origin))
+  const restartedAt = greatest(restarts.map(({ rank }) => newest.get(rank)?.unpack().joinedAt ?? -Infinity))
+  const isNeeded = (one: Member): boolean =>
+    one.rank !== null && newest.get(one.rank) === one && one.rank.rank < worldSizeOf(one.rank.role)
+  const needed = new Set(silent.filter(isNeeded).map((one) => one.unpack().origin.node))
+  return silent.filter((one) =>
+    (one.soft?.at ?? one.unpack().joinedAt) < restartedAt && !needed.has(one.unpack().origin.node))
 }
 
 /**

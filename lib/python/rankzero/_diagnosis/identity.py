@@ -27,10 +27,15 @@ def from_environment(group: Optional[Tuple[int, int]] = None) -> Tuple[Fields, b
         group: The rank and world size of the default process group. They win over a smaller world, since
             `torch.multiprocessing.spawn` starts several ranks with the variables of one task.
     """
-    env, facts = os.environ, read_facts()
+    env: Mapping[str, str] = os.environ
+    facts = read_facts()
     found = identify(env, facts)
     if group is not None and 0 <= group[0] < group[1] and group[1] > found.world_size:
         found = found._replace(rank=group[0], world_size=group[1], local_rank=group[0], local_world_size=None)
+        if found.source == SINGLE:
+            from .._rank.process_group import with_store_address  # Not needed at interpreter startup.
+
+            env = with_store_address(env)
     fields = {
         "rank": found.rank,
         "worldSize": found.world_size,
@@ -86,9 +91,11 @@ def of_process() -> Fields:
 def _launch(env: Mapping[str, str]) -> Fields:
     restart = env.get("TORCHELASTIC_RESTART_COUNT", "")
     supervisor = env.get("RANKZERO_SUPERVISOR")
+    # Not the port of `init_method`, which ranks that are still joining their group do not know.
+    port = os.environ.get("MASTER_PORT")
     return {
         "restart": int(restart) if restart.isascii() and restart.isdigit() else 0,
-        **({"masterPort": env["MASTER_PORT"]} if env.get("MASTER_PORT") else {}),
+        **({"masterPort": port} if port else {}),
         **({"launch": supervisor} if supervisor else {}),
     }
 

@@ -20,6 +20,11 @@ from .pod import PodNews
 from .uploads import UploadWait
 from .waiting_line import WaitingLine
 
+NO_AGGREGATOR = (
+    " No aggregator was found, and only rank 0 starts one. If rank 0 does not call init(), "
+    "start the job with rankzero run."
+)
+
 
 class Delivery(NamedTuple):
     """The closed journal of a run that this process has ended."""
@@ -41,6 +46,7 @@ class Delivery(NamedTuple):
     """None: only the records are waited for, not the end of the run."""
     has_failed: bool = False
     """Its exit does not wait longer for uploads."""
+    rank: int = 0
 
     def left(self) -> int:
         """Records that are not safe at the aggregator; the agent removes the file after the last one."""
@@ -83,9 +89,11 @@ class Delivery(NamedTuple):
     def _timeout_warning(self) -> str:
         left = self.left()
         if left > 0:
+            is_headless = self.rank > 0 and self.mark is not None and self.run_id() is None
             return ("%d of %d records were not delivered within %g s. "
                     "They remain in %s and the agent keeps delivering them; "
-                    "if it stops first, run rankzero sync." % (left, self.last, self.timeout_s, self.path))
+                    "if it stops first, run rankzero sync.%s"
+                    % (left, self.last, self.timeout_s, self.path, NO_AGGREGATOR if is_headless else ""))
         return ("the run has not ended within %g s (RANKZERO_EXIT_TIMEOUT). It continues in the background; "
                 "if this container stops first, finish it with: rankzero sync --all --dir %s"
                 % (self.timeout_s, self.dir))

@@ -387,6 +387,7 @@ class Lifecycle:
                 facts.local_rank == 0,
                 facts.dir,
                 self._attachments.last_artifact,
+                rank=facts.rank,
             )
             self.delivery = wait_later(delivery, self._exit or 0)
         elif self._pod is not None:

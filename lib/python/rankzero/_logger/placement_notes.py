@@ -12,7 +12,7 @@ NEW_RUN_REASONS = {
     "config": "its config is not known to equal that of the job's first run",
     "script": "it runs another script, and no config ties it to the job's first run alone",
     "arguments": "it has other arguments than the job's first run",
-    "repeat": "it repeats a command that has succeeded",
+    "repeat": "it repeats a command that is not known to have failed",
     "training": "the job's first run holds another training",
     "drop-in": "it passes no ID of a run to continue",
 }

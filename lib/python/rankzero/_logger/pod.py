@@ -11,8 +11,8 @@ OWN_RUN = (
 )
 CONFLICT = (
     "rank conflict: another live process already logs as this rank, so the points of this one are excluded "
-    'from the rows. Give each group of processes its own role, as in init(role="rollout"), or use '
-    'rank="auto" for a pool'
+    "from the rows. Give each torchrun job a unique --rdzv-id. Within one job, give each group of processes "
+    'its own role, as in init(role="rollout"), or use rank="auto" for a pool'
 )
 
 

@@ -29,7 +29,7 @@ from .._rank.launchers import TORCH_ENV
 from .._rank.owner import VARIABLE as OWNER_VARIABLE
 from .._rank.owner import leave_mark, with_mark
 from .._rank.peers import with_head
-from .._rank.process_group import ask_initialised
+from .._rank.process_group import ask_initialised, with_store_address
 from .._rank.rendezvous import meeting_id
 from .._rank.role import is_pool, is_separate_from, role_of
 from .._rank.supervisor_env import is_supervised, with_supervisor_above
@@ -347,6 +347,7 @@ def _who(options: Mapping[str, Any], explicit: Explicit) -> Who:
             source=known.source, launcher=known.source, rank=known.rank, world_size=known.world_size,
             local_rank=local, local_world_size=None,
         )
+        env = with_store_address(env)
 
     def say(line: str) -> None:
         say_line(identity.rank, line)

@@ -4,10 +4,12 @@
 Nothing is imported here: what the program has not loaded cannot know. Whatever these libraries raise means
 that they do not know either.
 """
+import re
 import sys
-from typing import Any, Callable, List, NamedTuple, Optional, Tuple
+from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Tuple
 
 from .._base.limits import WORLD_SIZE_MAX
+from .launchers import LOOPBACK
 
 
 class Known(NamedTuple):
@@ -30,6 +32,25 @@ def ask_initialised() -> Optional[Known]:
         except Exception:
             continue
     return None
+
+
+def with_store_address(env: Mapping[str, str]) -> Dict[str, str]:
+    """A copy of `env` in which the address of `init_method="tcp://…"` stands in for an unset MASTER_ADDR.
+
+    A loopback address is left out: such ranks are on one node, where their parent identifies the job.
+    """
+    if env.get("MASTER_ADDR"):
+        return dict(env)
+    try:
+        # PyTorch has no public accessor. Only a TCPStore has a host, and PrefixStores wrap it.
+        store = sys.modules["torch.distributed"].distributed_c10d._get_default_store()
+        while hasattr(store, "underlying_store"):
+            store = store.underlying_store
+        if store.host and not re.fullmatch(LOOPBACK, store.host):
+            return {**env, "MASTER_ADDR": store.host, "MASTER_PORT": str(store.port)}
+    except Exception:
+        pass
+    return dict(env)
 
 
 Tuple3 = Tuple[int, int, Optional[int]]

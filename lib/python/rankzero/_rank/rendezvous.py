@@ -78,7 +78,7 @@ def _meeting_value(env: Env, facts: Facts, identity: Identity) -> Tuple[str, str
         inner = _standalone_launcher(env, facts, identity)
         return "slurm", step if inner is None else "%s %s" % (step, _spelled(inner, facts))
     if identity.launcher == "torchelastic" and env.get("TORCHELASTIC_RUN_ID") != "none":
-        return "torchelastic", env.get("TORCHELASTIC_RUN_ID", "")
+        return "torchelastic", _elastic_id(env, facts, identity)
     if identity.world_size == 1:
         return alone
 
@@ -99,11 +99,24 @@ def _meeting_value(env: Env, facts: Facts, identity: Identity) -> Tuple[str, str
     return alone
 
 
+def _elastic_id(env: Env, facts: Facts, identity: Identity) -> str:
+    """torchrun's ID, with its process if that has all ranks for good. See `elasticId` in meeting.ts."""
+    name, launcher = env.get("TORCHELASTIC_RUN_ID", ""), launcher_above(facts)
+    is_fixed = _has_all_ranks(identity) and env.get("TORCHELASTIC_MAX_RESTARTS") == "0"
+    if launcher is None or not is_fixed or re.fullmatch(UNNAMED_RENDEZVOUS, name):
+        return name
+    return "%s %s" % (name, _spelled(launcher, facts))
+
+
+def _has_all_ranks(identity: Identity) -> bool:
+    return identity.local_world_size == identity.world_size and identity.source != ARGUMENT
+
+
 def _standalone_launcher(env: Env, facts: Facts, identity: Identity) -> Optional[ProcessFact]:
     """A launcher within a Slurm step that has all ranks of its job. A named rendezvous may gain nodes."""
     launcher = launcher_above(facts)
     is_unnamed = re.fullmatch(UNNAMED_RENDEZVOUS, env.get("TORCHELASTIC_RUN_ID", "none"))
-    is_whole = identity.local_world_size == identity.world_size and identity.source != ARGUMENT
+    is_whole = _has_all_ranks(identity)
     return launcher if is_whole and is_unnamed and launcher and launcher.name != "slurmstepd" else None
 
 
