@@ -51,14 +51,15 @@ it('a dead node does not keep a resumed run open', async (context) => {
   const nodes = await TwoNodes.make(context)
   const script = [
     'import os, sys, time, rankzero',
-    'run = rankzero.init(key="k", resume="allow")',
+    'run = rankzero.init()',
     'run.log({"loss": 1}, step=int(sys.argv[1]))',
     'while not os.path.exists("go"): time.sleep(0.1)',
     'sys.exit(sys.argv[1] == "0")',
   ]
+  const keyed = 'rankzero run --key k --resume allow'
   nodes.write('resumed.py', script.join('\n'))
   const attempt = (n: number) =>
-    nodes.onBoth(`RANKZERO_EXIT_TIMEOUT=2 ${BY_HAND} rankzero run -- python resumed.py ${n}`)
+    nodes.onBoth(`RANKZERO_EXIT_TIMEOUT=2 ${BY_HAND} ${keyed} -- python resumed.py ${n}`)
   const status = async () => (await nodes.read<RunStatus>('status --json'))[0]
   const first = attempt(0)
   await expect.poll(async () => (await status())?.members.length, { interval: 1000 }).toBe(2)
