@@ -11,6 +11,7 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { checkoutOf, commitOf } from './baseline.js'
 import { format, judge, ratioOf } from './figures.js'
+import { guard as dropIn } from './growth/drop-in.js'
 import { guard as names } from './growth/names.js'
 import { guard as ranks } from './growth/ranks.js'
 import { guard as restarts } from './growth/restarts.js'
@@ -38,7 +39,7 @@ const HELD = [
   { measure: 'last log() to all gone', peer: 'rankzero', of: 'jsonl', slack: 1.8 },
   { measure: 'disk', peer: 'rankzero', of: 'jsonl', slack: 1.03 },
 ].map((held) => ({ trial: 'tree', ...held }))
-const GROWTH = { 'run of 40,000 steps': measureGrowth, restarts, names, runs, ranks }
+const GROWTH = { 'run of 40,000 steps': measureGrowth, restarts, names, runs, ranks, 'drop-in': dropIn }
 
 const nameOf = ({ measure, peer, of }) => `${measure}: ${peer} / ${of}`
 

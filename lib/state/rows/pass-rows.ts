@@ -5,9 +5,9 @@
  * over a step goes out with its closing row. Later ones become rows of the stream at `amend` notes.
  * Passes are counted per metric here, because ranks need not log the same metrics.
  */
-import { valueAt } from '../../base/assert.ts'
+import { present, valueAt } from '../../base/assert.ts'
 import { Kind } from '../../record/index.ts'
-import { launchOf, rankOf, type Family, type Member, type Metric } from '../model.ts'
+import { launchOf, rankOf, type Family, type Member, type Metric, type Shape } from '../model.ts'
 import { jsonOf } from '../payload.ts'
 import type { ShapedGroup } from '../rewinds/passes.ts'
 import type { Timeline } from '../rewinds/timeline.ts'
@@ -45,6 +45,13 @@ interface OpenPass {
   hasWaited: boolean
 }
 
+/** A record of the first pass over an open step, with its values in the order of its shape. */
+interface FirstRecord extends Omit<PassValue, 'step' | 'pass' | 'value'> {
+  values: number[]
+  /** The previous one of that shape and step. */
+  next: FirstRecord | undefined
+}
+
 interface Series {
   latest: Map<Member, PassValue>
   /** By step, then by pass. */
@@ -67,6 +74,11 @@ export class PassRows {
   private readonly series = new Map<Metric, Series>()
   /** What became of the current batch's values for closed rows, by metric ID and seq. */
   private readonly late = new Map<string, OpenPass | 'equal'>()
+  /**
+   * By shape and step. They join their series only when the row closes, because that takes about 1 KB per
+   * value, and a burst leaves many rows open. Absent from the snapshots of earlier releases.
+   */
+  private firsts?: Map<Shape, Map<number, FirstRecord>>
   private readonly timeline: Timeline
   private readonly rules: MergeRules
 
@@ -106,6 +118,7 @@ export class PassRows {
 
   /** The first pass over a step whose ordinary row closes, and how many later ones wait. */
   seal(metric: Metric, step: number, at: number): { row?: PassRow; waiting: number } {
+    for (const shape of metric.family.shapes) this.expand(shape, step)
     const series = this.series.get(metric)
     const [first, ...later] = [...(series?.open.get(step)?.values() ?? [])].sort(byPosition)
     if (series === undefined || first === undefined) return { waiting: 0 }
@@ -164,6 +177,7 @@ export class PassRows {
     if (epoch === undefined) return
     const [seq, step, weight] = [valueAt(group.seqs, i), valueAt(group.steps, i), group.weights?.[i] ?? NaN]
     const hasRolledBack = this.hasRolledBack(member)
+    const firsts: [Series, PassValue][] = []
     for (const [metric, column] of shape.column) {
       const series = this.series.get(metric) ?? newSeries()
       this.series.set(metric, series)
@@ -173,13 +187,33 @@ export class PassRows {
       const pass = (last?.pass ?? 0) + Number(isBack)
       const logged = { member, seq, step, pass, epoch, value, weight }
       series.latest.set(member, logged)
-      if (!metric.family.sealed.has(step)) add(series, logged)
-      else if (pass > 0 && series.sent.get(pass)?.has(step) !== true) {
+      if (!metric.family.sealed.has(step)) {
+        if (pass === 0) firsts.push([series, logged])
+        else add(series, logged)
+      } else if (pass > 0 && series.sent.get(pass)?.has(step) !== true) {
         this.late.set(`${metric.id} ${seq}`, add(series, logged))
       } else if (last?.step === step && Object.is(last.value, value) && Object.is(last.weight, weight)) {
         this.late.set(`${metric.id} ${seq}`, 'equal')
       }
     }
+    if (firsts.length < shape.column.size) return firsts.forEach(([series, one]) => add(series, one))
+    const steps = this.firsts?.get(shape) ?? new Map<number, FirstRecord>()
+    const values = firsts.map(([, { value }]) => value)
+    steps.set(step, { member, seq, epoch, weight, values, next: steps.get(step) })
+    this.firsts = (this.firsts ?? new Map<Shape, typeof steps>()).set(shape, steps)
+  }
+
+  private expand(shape: Shape, step: number): void {
+    const steps = this.firsts?.get(shape)
+    for (let record = steps?.get(step); record !== undefined; record = record.next) {
+      const { member, seq, epoch, weight, values } = record
+      let at = 0
+      for (const metric of shape.column.keys()) {
+        const series = present(this.series.get(metric), 'a logged metric has a series')
+        add(series, { member, seq, step, pass: 0, epoch, value: valueAt(values, at++), weight })
+      }
+    }
+    steps?.delete(step)
   }
 }
 
@@ -215,7 +249,7 @@ function add({ open }: Series, logged: PassValue): OpenPass {
     hasWaited: false,
   }
   open.set(step, passes.set(pass, row))
-  row.values.set(member, logged)
+  if (logged.seq > (row.values.get(member)?.seq ?? 0)) row.values.set(member, logged)
   return row
 }
 
