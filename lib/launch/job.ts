@@ -250,6 +250,7 @@ export class Job {
     })
     if ((this.options.attach?.resume ?? 'never') !== 'never') child['RANKZERO_RESUMES'] = meeting
     child['RANKZERO_UNDECLARED'] = this.peers === null ? undefined : env['SLURM_STEP_ID'] || 'none'
+    child['RANKZERO_RUN_NAME'] = this.options.sessionArgs.find((arg) => arg.startsWith('--name='))?.slice(7)
     child['RANKZERO_STEPS'] = this.place.env['RANKZERO_STEPS']
     // Comet scripts read this variable, although only the aggregator needs its value.
     if (take.includes('comet') && env['COMET_API_KEY']) child['COMET_API_KEY'] ??= NO_API_KEY
@@ -365,8 +366,8 @@ export class Job {
   /** Otherwise an empty run reads `finished`, while the real tracker has the data. */
   private async reportUntaken(code: number): Promise<void> {
     const { take } = this.options
-    if (take.length === 0 || this.run.guest || this.peers?.isPeer === true) return
-    const reason = this.loadFailures.whyNothingTaken(this.runs.hasLogger || code !== 0)
+    if (take.length === 0 || code !== 0 || this.run.guest || this.peers?.isPeer === true) return
+    const reason = this.loadFailures.whyNothingTaken(this.runs.hasLogger)
     if (reason === null || await this.mayLogElsewhere()) return
     if (!this.runs.hasLogger && await jsonAside(unusedPath(this.run.dir ?? '')) !== null) return
     for (const name of take) {
@@ -374,6 +375,16 @@ export class Job {
       say(`${check} recorded nothing: ${reason}`)
       this.runs.note({ type: 'check-off', check, reason })
     }
+  }
+
+  /** The status of an ended run lists all its processes, also those of other nodes and of pools. */
+  private reportEmpty(status: RunStatus | null): void {
+    const { options: { take, launcher }, runs } = this
+    if (status?.state !== 'ended' || status.status !== 'finished' || status.members.length > 0) return
+    if (take.length > 0 || launcher !== undefined || this.run.guest || this.peers?.isPeer === true) return
+    if (runs.hasLogger || runs.isWithdrawn || runs.later.size > 0) return
+    say('no process joined the run, so it has no metrics. Call rankzero.init() in the script, or intercept '
+      + 'its tracker with --take wandb, comet or tensorboard')
   }
 
   /** Processes on other nodes, and members of a pool, leave no trace in the job's log. */
@@ -399,6 +410,7 @@ export class Job {
     const unused = await isUnused(status) ? status : null
     if (!this.runs.isWithdrawn) this.findings.finish(run.meeting, status)
     if (unused === null && !this.runs.isWithdrawn) report({ ...told, meetings })
+    if (unused === null) this.reportEmpty(status)
     if (status?.state !== 'ended') await reportReplay(this.place.lockDirs, run.meeting)
     for (const one of later) {
       for (this.runs.name(); one.run === null && left() > 0; this.runs.name()) await sleep(END_POLL_MS)

@@ -21,12 +21,12 @@ export class LoadFailures {
 
   /**
    * Null if `--take` has worked, or if a process has reported why not. Call it before the last `take`.
-   * @param isExplained A run was started, or the job has failed before that.
+   * @param hasLogger A process has started a run.
    */
-  whyNothingTaken(isExplained: boolean): string | null {
+  whyNothingTaken(hasLogger: boolean): string | null {
     const names =
       existsSync(this.#folder) && whyNotOurs(this.#folder) === null ? readdirSync(this.#folder) : []
-    if (names.some((name) => name.startsWith('--take')) || (names.includes(IMPORTED) && isExplained))
+    if (names.some((name) => name.startsWith('--take')) || (names.includes(IMPORTED) && hasLogger))
       return null
     return (
       'no process started a run through the intercepted module. If the script replaces PYTHONPATH, install ' +

@@ -6,7 +6,7 @@ import type { Shape } from './shapes.ts'
 const OPTIONS: Shape = {
   fileName: 'str?', extension: 'str?', type: 'str?', overwrite: 'bool?', step: 'int?', epoch: 'int?',
   context: 'str?', groupingName: 'str?', artifactVersionId: 'str?', isRemote: 'bool?', source: 'str?',
-  metadata: 'str?',
+  metadata: 'str?', sampleRate: 'int?',
 }
 
 /** Of the query, by the SDK's path. */

@@ -19,6 +19,8 @@ it('names the page of the run on a terminal, and nothing in a pipe', async () =>
     expect(seen.stdout).not.toMatch(/\d\.\d+ s/)
     const piped = await place.run(['run', '--', PYTHON, path], envOf(place))
     expect(piped.stderr.trim().split('\n')).toEqual([expect.stringMatching(/^rankzero: run \S+ \S+$/)])
+    const empty = await place.run(['run', '--', 'true'], envOf(place))
+    expect(empty.stderr).toMatch(/no process joined the run.*init\(\).*--take/)
   } finally {
     place.dispose()
   }

@@ -100,6 +100,7 @@ it.each<Job>([
 it.each<Job>([
   { importsTracker: true, callsInit: true },
   { importsTracker: true, exit: 1 },
+  { exit: 1 },
   { isUnused: true },
   { members: [{ host: hostname(), pool: true }] },
   { callsInit: true, run: { secretFile: 'secret' }, members: [{ host: 'another node' }] },

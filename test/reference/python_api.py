@@ -122,7 +122,8 @@ def shown_type(kind):
 
 
 def public_members(node):
-    return [one for one in node.body if isinstance(one, ast.FunctionDef) and not one.name.startswith("_")]
+    functions = [one for one in node.body if isinstance(one, ast.FunctionDef) and one.name[0] != "_"]
+    return [one for one in functions if f"{one.name}.setter" not in map(ast.unparse, one.decorator_list)]
 
 
 def is_property(member):

@@ -65,6 +65,31 @@ class StepTest(CometTest):
         expected = [(2, {"a": 1}), (4, {"epoch": 1}), (6, {"epoch": 2}), (8, {"epoch": 3}), (8, {"a": 2})]
         self.assertEqual(self.journal().logged, expected)
 
+    def test_the_step_of_another_call_replaces_no_value(self):
+        for method, args in [
+            ("log_text", ["a"]),
+            ("log_histogram_3d", [[1, 2]]),
+            ("log_parameter", ["lr", 1]),
+            ("log_epoch_end", [None]),
+        ]:
+            with self.subTest(method):
+                with self.start() as experiment:
+                    for epoch in range(3):
+                        experiment.log_metric("a", 1)
+                        experiment.log_metric("a", 2)
+                        getattr(experiment, method)(*args, step=epoch)
+                self.assertEqual([step for step, _ in self.take_journal().logged], list(range(6)))
+
+    def test_only_a_different_value_at_the_latest_step_warns(self):
+        experiment = self.start()
+        for epoch in range(2):
+            experiment.log_metrics({"same": 1, "nan": float("nan"), "epoch": epoch}, step=0)
+            experiment.log_metric("stepless", epoch)
+        self.assertNotIn("repeated step", self.stderr())
+        for value in range(3):
+            experiment.log_metric("loss", value, step=4)
+        self.assertEqual(self.stderr().count("'loss' was logged more than once at step 4"), 1)
+
     def test_an_invalid_step_is_reported_and_the_value_is_kept(self):
         experiment = self.start()
         for step in (-1, 1.5, "2"):

@@ -34,11 +34,25 @@ _open_mpi.restore_copies(os.environ)
 run: Optional[Run]
 """The active run of this process, or None before `init()` and after `end()`."""
 
+_WANDB_NAMES = {
+    "config": "rankzero.run.config",
+    "finish": "rankzero.end()",
+    "summary": "rankzero.run.summary",
+    "define_metric": "rankzero.run.define()",
+    "alert": "rankzero.run.alert()",
+    "save": "rankzero.run.asset()",
+}
+
 
 def __getattr__(name: str) -> Any:
     if name == "run":
         return current.run()
-    raise AttributeError("module 'rankzero' has no attribute '%s'" % name)
+    message = "module 'rankzero' has no attribute '%s'" % name
+    if name in _WANDB_NAMES:
+        instead = _WANDB_NAMES[name]
+        message += ". Use %s, or keep `import wandb` and start the script with" % instead
+        message += " `rankzero run --take wandb`"
+    raise AttributeError(message)
 
 
 def __dir__() -> List[str]:

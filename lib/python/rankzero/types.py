@@ -6,6 +6,7 @@ from typing import (
 
 from ._base.messages import say_once
 from ._logger.config import Config
+from ._logger.run_name import RunName
 from ._logger.stopping import StopFlag, should_stop
 from ._logger.summary import Summary
 from ._logger.versions import NONE, Artifact
@@ -57,6 +58,9 @@ class Run:
     """Its arguments as JSON, until a warning has said that later ones are ignored."""
     _named: Tuple[Tuple[str, str], ...] = ()
     """Project and name, as far as this process knows them."""
+    _display_name = ""
+    _is_anonymous = False
+    """A `SummaryWriter` has started it, so the next `init()` describes it."""
 
     @property
     def id(self) -> Optional[str]:
@@ -71,6 +75,21 @@ class Run:
     def dir(self) -> Optional[str]:
         """The run directory on the head node. Known when `id` is. If disabled, a temporary directory."""
         return None
+
+    @property
+    def name(self) -> RunName:
+        """The name that this process has given or inherited, as a string. It is empty if there is none.
+
+        To rename the run, call `run.name("new")` or assign to it. This overrides flags and environment
+        variables.
+        """
+        name = RunName(self._known_name())
+        name._run = self
+        return name
+
+    @name.setter
+    def name(self, text: str) -> None:
+        self.name(text)
 
     @property
     def config(self) -> Config:
@@ -323,12 +342,8 @@ class Run:
         """
         raise NotImplementedError
 
-    def name(self, text: str) -> None:
-        """Renames the run. This overrides flags and environment variables.
-
-        Args:
-            text: The new name.
-        """
+    def _name(self, text: str) -> None:
+        """Records a new name."""
         raise NotImplementedError
 
     def define(
@@ -443,6 +458,12 @@ class Run:
         """Without a wait."""
         return None
 
+    def _known_name(self) -> str:
+        return self._display_name
+
+    def _move_to(self, step: int) -> None:
+        """Calls without a step continue at `step`, or at the next one that is free."""
+
     def _state(self) -> str:
         return "nothing is recorded"
 
@@ -535,7 +556,7 @@ class SilentRun(Run):
     def tags(self, /, *_: Any, **__: Any) -> None:
         pass
 
-    def name(self, /, *_: Any, **__: Any) -> None:
+    def _name(self, /, *_: Any, **__: Any) -> None:
         pass
 
     def define(self, /, *_: Any, **__: Any) -> None:

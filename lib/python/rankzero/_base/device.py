@@ -118,7 +118,8 @@ def _start_of(kind: type) -> Optional[Callable[[Any], Optional[Arriving]]]:
 def without_stop(value: Any) -> Union[float, Arriving, None]:
     """A tensor of PyTorch as it is now; None: only a stop of its device could tell."""
     device = getattr(value, "device", None)
-    return copy_of(value) if device is not None and device.type != "cpu" else number_of(value)[0]
+    kind = getattr(device, "type", device)  # NumPy's device is a string.
+    return number_of(value)[0] if kind in (None, "cpu") else copy_of(value)
 
 
 class _Slot:

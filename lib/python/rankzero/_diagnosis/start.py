@@ -26,6 +26,12 @@ if TYPE_CHECKING:
 
 PLUGINS = ("crash", "hang", "numerics")
 """Modules with an `install(probe)` function."""
+DROP_INS = (
+    ("comet.experiment", "_running", "comet_ml.start() or Experiment()"),
+    ("wandb.session", "active", "wandb.init()"),
+    ("tensorboard.log", "_directories", "SummaryWriter()"),
+)
+"""For each drop-in: a module, its variable that is set once a run has started, and the call that does so."""
 
 _probe: Optional[Probe] = None
 _hooks: Optional["TorchHooks"] = None
@@ -121,12 +127,20 @@ def _on_group(group: Optional[Tuple[int, int]]) -> None:
         if fields is not None:
             _probe.identify({**_probe.identity, **fields})
         if fields is not None and group[0] == 1:
-            say_line(
-                1,
-                "init() ran before init_process_group(), and no variable gave the rank, so each of the %d "
-                "ranks logs to a separate run unless they share a key. Call init() after it, or pass rank "
-                "and world_size." % group[1],
-            )
+            say_line(1, _early_start_warning(group[1]))
+
+
+def _early_start_warning(world_size: int) -> str:
+    """Names the call with which the script has started its run."""
+    call, remedy = "init()", "Call init() after it, or pass rank and world_size"
+    for module, state, name in DROP_INS:
+        if getattr(sys.modules.get("rankzero._compat." + module), state, None):
+            call, remedy = name, "Call init_process_group() first"
+            break
+    return (
+        "%s ran before init_process_group(), and no variable gave the rank, so each of the %d ranks logs to "
+        "a separate run unless they share a key. %s." % (call, world_size, remedy)
+    )
 
 
 def _on_step() -> None:

@@ -19,7 +19,7 @@ def forgiving(call: C) -> C:
             named, odd = sort_out(takes, given, named)
             missing = [name for name in takes[:required] if name not in named]
             if odd or missing:
-                self._recorder.misused(call.__name__, takes, odd, missing)
+                self._recorder.misused(call.__name__.lstrip("_"), takes, odd, missing)
             if missing:
                 return None
             given = ()

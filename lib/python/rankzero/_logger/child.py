@@ -55,6 +55,12 @@ class ChildRun(Run):
         known = None if self._parent is None else self._parent._known_id()
         return known if known is not None or self._target is None else self._target._known_id()
 
+    def _known_name(self) -> str:
+        return self._display_name or ("" if self._target is None else self._target._known_name())
+
+    def _move_to(self, step: int) -> None:
+        self._opened()._move_to(step)
+
     def _stop_flag(self) -> Optional[StopFlag]:
         return self._opened()._stop_flag()
 
@@ -106,7 +112,7 @@ class ChildRun(Run):
     def tags(self, /, *args: Any, **kwargs: Any) -> None:
         self._opened().tags(*args, **kwargs)
 
-    def name(self, /, *args: Any, **kwargs: Any) -> None:
+    def _name(self, /, *args: Any, **kwargs: Any) -> None:
         self._opened().name(*args, **kwargs)
 
     def define(self, /, *args: Any, **kwargs: Any) -> None:

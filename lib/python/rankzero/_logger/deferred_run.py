@@ -25,7 +25,7 @@ from .worker_run import WorkerRun
 
 CALLS_MAX = 10_000
 """So many calls are no baseline, and must not fill the memory."""
-DEFERRED = ("log", "params", "text", "histogram", "confusion", "html", "other", "tags", "name", "define")
+DEFERRED = ("log", "params", "text", "histogram", "confusion", "html", "other", "tags", "define")
 
 Call = Callable[[Run], None]
 
@@ -161,6 +161,9 @@ class DeferredRun(ChildRun):
     def _assign(self, key: str, value: Any) -> None:
         copy = self._assigned[key] = _snapshot(value)
         self.later(lambda run: run.summary.update({key: copy}))
+
+    def _name(self, /, *args: Any, **kwargs: Any) -> None:
+        _deferred("name")(self, *args, **kwargs)
 
     def _note_unlogged(self, name: str, why: str) -> None:
         self.later(lambda run: run._note_unlogged(name, why))

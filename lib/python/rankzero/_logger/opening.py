@@ -114,6 +114,9 @@ def open_worker(
         lambda: supervised and is_supervised(env), leave,
     ), journal, keeper)
     opened.role, opened._where = identity.role, place
+    if meeting == env.get("RANKZERO_MEETING"):
+        # The --name of `rankzero run` overrides the script's.
+        opened._display_name = env.get("RANKZERO_RUN_NAME") or opened._display_name
     _continue(opened, found.resumed, found.last_step, request.get("forkStep"))
     _continue_states(opened, meeting if meeting == place.meeting else place.root, request, found)
     opened._dimensions = [name for name, _ in identity.mesh.get("mesh", ())]

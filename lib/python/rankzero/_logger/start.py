@@ -34,7 +34,7 @@ from .._rank.rendezvous import meeting_id
 from .._rank.role import is_pool, is_separate_from, role_of
 from .._rank.supervisor_env import is_supervised, with_supervisor_above
 from ..types import Run, SilentRun
-from . import exit_hooks, purpose, trials
+from . import exit_hooks, late_arguments, purpose, trials
 from .agent import NATIVE_VARIABLES
 from ..errors import RankzeroError
 from .attach import Request, is_restarted
@@ -135,10 +135,12 @@ def _active_or_new(options: Dict[str, Any]) -> Run:
             run = active_run.opened = _opened(options)
         elif run._call is not None and trials.is_thread_trial(options, run._call, run.world_size):
             run = init_trial(**options)
+        elif run._is_anonymous and isinstance(run, WorkerRun) and _given(options) != _given({}):
+            run._is_anonymous, run._given = False, _given(options)
+            late_arguments.apply(run, options)
         elif run._given is not None and _given(options) not in (run._given, _given({})):
             run._given = None
-            say_line(run.rank, "init() was called again with different arguments, which are ignored "
-                     "because a run is already active. Call run.end() first to start a new run.")
+            say_line(run.rank, late_arguments.why_ignored())
         return run
 
 
@@ -148,6 +150,8 @@ def _opened(given: Mapping[str, Any]) -> Run:
     run = _start({**options, "purpose": purpose.current()}, call.config)
     if options["config"] is not None:
         run._config = Config(options["config"], run.params)
+    if not isinstance(run, WorkerRun) and not run._known_name():
+        run._display_name = read_settings({"name": options["name"]}, os.environ, lambda line: None).name or ""
     run._call, run._given = call, _given(options)
     exit_hooks.at_fork(_forget)
     return run
@@ -190,7 +194,7 @@ def current() -> Optional[Run]:
     return run
 
 
-def in_child(rank: int, world_size: int, local_rank: int, node: str) -> Run:
+def in_child(rank: int, world_size: int, local_rank: int, node: str, name: str = "") -> Run:
     """A run that was sent to another process: there it is the child's view of it, if that is a child."""
     forks.check()
     with _opening:
@@ -200,12 +204,15 @@ def in_child(rank: int, world_size: int, local_rank: int, node: str) -> Run:
         who = _who({}, Explicit())
         owner = parse_owner(who.env, who.facts)
         if owner is None or owner.pid == who.facts.pid or is_disabled(None, who.env, who.say):
-            return DisabledRun(rank, world_size, local_rank, node)
-        return _child_of(who, owner, {}, "")
+            run = DisabledRun(rank, world_size, local_rank, node)
+        else:
+            run = _child_of(who, owner, {}, "")
+        run._display_name = name or run._display_name
+        return run
 
 
 def _pickled(run: Run) -> Any:
-    return in_child, (run.rank, run.world_size, run.local_rank, run.node)
+    return in_child, (run.rank, run.world_size, run.local_rank, run.node, run._known_name())
 
 
 for _kind in (WorkerRun, ChildRun, SilentRun, DisabledRun):
@@ -248,6 +255,7 @@ def _forget(run: Optional[Run]) -> Optional[Run]:
         close = _closer({"is_separate": separate})
         heir = ChildRun(run.rank, run.world_size, run.local_rank, run.node, begin, close)
         heir.role, heir.resumed, heir.last_step = run.role, run.resumed, run.last_step
+        heir._display_name = run._known_name()
         heir._parent, heir._config = run, Config(run._config, heir.params)
         if separate is None:
             active_run.inherited = heir

@@ -111,6 +111,7 @@ class WorkerRun(Run, RunState):
         self.node = facts.node
         self._dir = facts.dir
         self._named = tuple((what, facts.open[what]) for what in ("project", "name") if what in facts.open)
+        self._display_name = facts.open.get("name") or ""
         self._may_wait = True
         """`id` waits only once, so that a loop that reads it is not held up at each turn."""
         self._step = -1
@@ -488,12 +489,18 @@ class WorkerRun(Run, RunState):
         )
 
     @_public
-    def name(self, text: str) -> None:
+    def _name(self, text: str) -> None:
         self._attachments.facts("name", text, lambda: {"name": text})
 
     @_fork_aware
     def end(self) -> None:
         self._lifecycle.end()
+
+    @_fork_aware
+    def _move_to(self, step: int) -> None:
+        with self._recorder.lock:
+            # The steps that earlier launches have used are not free, although no span covers them.
+            self._step = max(step, self._first_step) if self._is_continued else step
 
     @_fork_aware
     def _assign(self, key: str, value: Any) -> None:

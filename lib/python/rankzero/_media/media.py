@@ -108,10 +108,11 @@ def video_of(file: Any) -> Any:
     return source
 
 
-def audio_of(data: Any, rate: int) -> Any:
+def audio_of(data: Any, rate: int, normalizes: bool = False) -> Any:
     """A path or bytes, of these or of samples, with channels in front or behind. `rate`: samples a second.
 
     Samples are whole numbers, or floats from -1 to 1. Raises ValueError for a batch of clips.
+    With `normalizes`, the peak is scaled to full volume.
     """
     if isinstance(data, (bytes, bytearray, str, os.PathLike)):
         return data
@@ -120,7 +121,11 @@ def audio_of(data: Any, rate: int) -> Any:
 
     data = whole(data)
     frames = _frames_of(data.tolist() if hasattr(data, "tolist") else list(data))
-    samples = _as_16_bits(made.flat(frames), str(getattr(data, "dtype", "")).split(".")[-1])
+    numbers, dtype = made.flat(frames), str(getattr(data, "dtype", "")).split(".")[-1]
+    if normalizes:
+        peak = max((abs(each) for each in numbers if math.isfinite(each)), default=0) or 1
+        numbers, dtype = [each / peak for each in numbers], "float64"
+    samples = _as_16_bits(numbers, dtype)
     out = io.BytesIO()
     with wave.open(out, "wb") as file:
         file.setnchannels(len(frames[0]) if _has_rows(frames) else 1)

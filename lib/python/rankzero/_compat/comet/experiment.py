@@ -31,6 +31,7 @@ from .files import Files, safe
 from .fits import Fit, Fits
 from .methods import METHODS
 from .names import ConfusionMatrix
+from .repeats import Repeats
 from .settings import ExperimentConfig, get_config, url_of
 
 SWITCHES = {
@@ -88,6 +89,7 @@ class Experiment(Files):
         self._labels: Dict[str, Any] = {}
         """The name and project of the run, as of the time when its key was read."""
         self._backward_calls = 0
+        self._repeats = Repeats()
         self._fits: Optional[Fits] = None
         self._unlogged_epoch: Dict[str, Any] = {}
         """Waits for the next metrics, which give it a step."""
@@ -211,9 +213,21 @@ class Experiment(Files):
             step, self._is_new = self._step if self._is_new else None, False
             epoch_values, self._unlogged_epoch = self._unlogged_epoch, {}
             self._run.log({**epoch_values, **values}, step=step)
+            self._warn_of_repeat(values, step, before + between + "epoch")
         if self._fits is not None:
             for name in values:
                 self._fits.last_steps.pop(name, None)
+
+    def _warn_of_repeat(self, values: Mapping[str, Any], step: Optional[int], exempt: str) -> None:
+        step = getattr(self._run, "_step", None) if step is None else step
+        name = None if step is None else self._repeats.first_in(values, step, exempt)
+        if name is not None and not isinstance(self._run, SilentRun):
+            self._say_once(
+                "repeated step",
+                "'%s' was logged more than once at step %s. Charts and trackers get only the last value of a "
+                "step, but comet_ml sends all. Pass a step that grows with each value, and the epoch as "
+                "epoch=" % (name, step),
+            )
 
     @safe
     def log_parameter(self, name: Any, value: Any, step: Optional[int] = None) -> None:
@@ -227,7 +241,7 @@ class Experiment(Files):
         step: Optional[int] = None,
         nested_support: bool = True,
     ) -> None:
-        self.set_step(step)
+        self._move_to(step)
         before = "%s_" % self.context if self.context else ""
         if prefix:
             before += prefix if prefix[-1] in PREFIX_ENDS else prefix + "_"
@@ -351,8 +365,9 @@ class Experiment(Files):
     def log_current_epoch(self, value: int) -> None:
         self.set_epoch(value)
 
+    @safe
     def log_epoch_end(self, epoch_cnt: int, step: Optional[int] = None) -> None:
-        self.set_step(step)
+        self._move_to(step)
         self.set_epoch(epoch_cnt)
 
     @contextmanager

@@ -101,6 +101,17 @@ class Files:
                 return self._say_once("step", "a step must be a non-negative integer, not %r" % (step,))
             self._step, self._is_new = int(number), True
 
+    def _move_to(self, step: Optional[int]) -> None:
+        """The step of a file or parameter may count epochs, so the next metric must not replace a value."""
+        if step is None:
+            return
+        pending = self._step if self._is_new else None
+        self._is_new = False
+        self.set_step(step)
+        if self._is_new and self._run is not None and self._step is not None:
+            self._run._move_to(self._step)
+        self._is_new = pending is not None and pending == self._step
+
     @safe
     def _watched(self, name: str, values: Any, step: int) -> None:
         """A histogram that leaves the step of the script as it is."""
@@ -114,7 +125,7 @@ class Files:
         answer = self._answer(name, step)
         if self._run is None:
             return answer
-        self.set_step(step)
+        self._move_to(step)
         about = {**(metadata or {}), **more}
         if self.context:
             about["context"] = self.context
@@ -136,7 +147,7 @@ class Files:
                            "metadata is ignored because it could differ between ranks")
         name = self._in_context(name)
         answer = self._answer(name, step)
-        self.set_step(step)
+        self._move_to(step)
         if self._run is not None:
             getattr(self._run, call)(name, *values, step=self._step)
         return answer
@@ -355,8 +366,13 @@ class Files:
         copy_to_tmp: bool = True, step: Optional[int] = None,
     ) -> Any:
         content = made.content_of(audio_data)
-        if not isinstance(content, (str, bytes, os.PathLike)):
-            raise TypeError("raw samples are not supported: write an audio file and log its path")
+        if not isinstance(content, (str, bytes, bytearray, os.PathLike)):
+            if sample_rate is None:
+                raise TypeError("the samples are not logged, because their rate is unknown. Pass sample_rate")
+            from ..._media.media import audio_of
+
+            normalizes = str(getattr(normalize_data, "name", normalize_data)).upper() == "PCM_16_BIT"
+            content, file_name = audio_of(content, sample_rate, normalizes), file_name or "audio.wav"
         return self._asset(content, file_name, "audio", step, metadata)
 
     @safe

@@ -1,6 +1,7 @@
 """What one TensorBoard writer records in the run. The tap and the stand-in are front ends of this class."""
 
-from typing import Any, Callable, Mapping, Optional, Tuple
+import os
+from typing import Any, Callable, List, Mapping, Optional, Tuple
 
 from ..._base import active_run
 from ..._base.messages import say_once
@@ -16,10 +17,12 @@ OTHER_AXIS = " vs "
 """Megatron-LM logs `lm loss` by iteration and `lm loss vs samples` by sample, which is no step of the run."""
 
 _directories: Optional[Directories] = None
+_waiting: List["Log"] = []
+"""Writers that were created before the run. Their order decides the prefixes of their metrics."""
 
 
 class Log:
-    """Joins the run at its first value, unless `open()` is called earlier."""
+    """Joins the run at its first value, unless `announce()` does so earlier."""
 
     def __init__(self, directory: Any) -> None:
         self._path = normalize(directory)
@@ -30,17 +33,27 @@ class Log:
     def __reduce__(self) -> Any:
         return Log, (self._path,)
 
+    def announce(self) -> None:
+        """Opens the run, so that a refused key stops the script early, unless another tracker may name it."""
+        taken = {name.strip().rstrip("+") for name in os.environ.get("RANKZERO_TAKE", "").split(",")}
+        if taken - {"", "tensorboard"} and start.current() is None:
+            _waiting.append(self)
+        else:
+            self.open()
+
     def open(self) -> Tuple[Directories, Directory]:
         """A writer that outlives its run continues in the next one, once the script has started that."""
         global _directories
+        if _waiting:
+            earlier_logs, _waiting[:] = list(_waiting), []
+            for log in earlier_logs:
+                log.open()
         place = self._place
         if place is not None:
             run = place[0].run
             if active_run.opened in (run, None) or not _has_ended(run):
                 return place
-        # In TensorBoard, the directory identifies a run.
-        with opening_for("script", config={"directory": self._path}):
-            run = active_run.of_thread() or active_run.opened or start.init()
+        run = active_run.of_thread() or active_run.opened or self._start_run()
         if _directories is None or _has_ended(_directories.run):
             _directories = Directories(run)
         is_new = self._path not in _directories.by_path
@@ -53,6 +66,13 @@ class Log:
             step, self._purge_step = self._purge_step, None
             self.purge(step)
         return self._place
+
+    def _start_run(self) -> Run:
+        # In TensorBoard, the directory identifies a run.
+        with opening_for("script", config={"directory": self._path}):
+            run = start.init()
+        run._is_anonymous = True
+        return run
 
     def purge(self, step: int) -> None:
         if self._place is None:

@@ -23,7 +23,7 @@ class FileWriter:
         self._log_dir = str(log_dir)
         directories.create(log_dir)
         self._log = Log(log_dir)
-        self._log.open()
+        self._log.announce()
 
     def get_logdir(self) -> str:
         return self._log_dir

@@ -68,7 +68,7 @@ def install(module: Any, writes_files: bool) -> None:
     _after(summary_writer, "add_embedding", _warn_of_embedding)
     if not writes_files:
         module.EventFileWriter = NoEventFile
-        _after(file_writer, "__init__", lambda writer: _log_of(writer).open())
+        _after(file_writer, "__init__", lambda writer: _log_of(writer).announce())
         _after(summary_writer, "export_scalars_to_json", _warn_of_export)
 
 
