@@ -60,7 +60,8 @@ function testsOf(age: Age): void {
   it('warns once about each call that needs a server, and about nothing else', () => {
     expect(seen['api']).toEqual([[], []])
     const warnings = stderr.split('\n').filter((line) => /shown once|^wandb:/.test(line))
-    expect(warnings).toEqual([expect.stringContaining('link_artifact()'), expect.stringContaining('Api()')])
+    const calls = ['link_artifact()', 'Api()', 'mark_preempting()']
+    expect(warnings).toEqual(calls.map((call) => expect.stringContaining(call)))
   })
 }
 

@@ -59,6 +59,7 @@ def train():
     seen["version"] = run.log_artifact(artifact).wait().version
     run.link_artifact(artifact, "registry/models")
     seen["api"] = [list(wandb.Api().runs("a/b")) for _ in range(2)]
+    run.mark_preempting()
     for method in ("fork", "spawn"):
         child = multiprocessing.get_context(method).Process(target=in_child, args=(run, method))
         child.start()

@@ -37,7 +37,7 @@ METHODS: Dict[str, Tuple[str, str]] = {
     "get_parameter": (DIFFERENT, "returns the value logged by this rank"),
     "get_tags": (DIFFERENT, "returns the tags added by this rank"),
     "log_artifact": (DIFFERENT, "creates a rankzero artifact version; unchanged files create no new one"),
-    "log_asset": (DIFFERENT, "blocks while the file is copied; identical files are stored once"),
+    "log_asset": (DIFFERENT, "blocks while it copies; identical files are stored once; ignores `overwrite`"),
     "log_asset_data": (DIFFERENT, _LOCAL_ID),
     "log_asset_folder": (DIFFERENT, "asset names start with the folder name"),
     "log_audio": (DIFFERENT, "samples are stored as 16-bit WAV"),
@@ -106,6 +106,8 @@ Set `COMET_API_KEY` and `COMET_WORKSPACE` in the environment of `rankzero run`. 
 `workspace` apply only without it. Under `--take comet`, the script sees a placeholder for the API key.
 
 An unsupported call, or one on an ended experiment, prints one warning on stderr and does nothing.
+
+All methods ignore `overwrite=True`: a file that you log in every epoch is kept each time.
 
 ## Creating an experiment
 

@@ -137,11 +137,16 @@ def _replace_server_calls() -> None:
     replace(run, "restore", _restore)
     replace(run, "link_artifact", _link_artifact)
     replace(run, "link_model", _link_model)
+    replace(run, "mark_preempting", _mark_preempting)
     for name in ("use_artifact", "use_model"):
         replace(run, name, _of_artifacts(name))
     wrap(run, "_config_artifact_callback", _config_artifact)
     # Importing the public API now would slow down every script.
     find("sdk.lib.import_hooks:register_post_import_hook")(_replace_api, "rankzero", "wandb.apis.public")
+
+
+def _mark_preempting(_: Any) -> None:
+    warn_no_server("run.mark_preempting()")
 
 
 def _replace_api(module: Any) -> None:
