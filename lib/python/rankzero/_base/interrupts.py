@@ -1,7 +1,7 @@
 """Tells an exception that a signal handler raised in the middle of our code from ours and those of values."""
 import os
 import signal
-from typing import Any, Set
+from typing import Any, Optional, Set, Type
 
 _HERE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 
@@ -9,6 +9,25 @@ _HERE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 def is_foreign(error: BaseException) -> bool:
     """Whether it is for the caller to see: Ctrl-C, SystemExit, or what a signal handler raised."""
     return not isinstance(error, Exception) or _passed(error, _handlers())
+
+
+def raise_if_foreign(error: BaseException) -> None:
+    """The first statement of a guard. A narrow guard needs it too: `TimeoutError` is an `OSError`."""
+    if is_foreign(error):
+        raise error
+
+
+class suppress_own:
+    """Like `contextlib.suppress`, but an exception from a signal handler propagates."""
+
+    def __init__(self, *kinds: Type[Exception]) -> None:
+        self._kinds = kinds
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, kind: object, error: Optional[BaseException], traceback: object) -> bool:
+        return isinstance(error, self._kinds) and not is_foreign(error)
 
 
 def is_ours(error: BaseException) -> bool:

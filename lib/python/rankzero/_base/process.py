@@ -6,6 +6,8 @@ import os
 import stat
 from typing import List, Mapping, NamedTuple, Tuple, Union
 
+from .interrupts import raise_if_foreign
+
 HAS_PROC = os.path.exists("/proc/self/status")
 SHARED_MEMORY = "/dev/shm" if os.path.exists("/dev/shm") else "/tmp"
 ANY_START = 1
@@ -39,7 +41,8 @@ def content_of(path: str) -> str:
     try:
         with open(path, encoding="utf-8", errors="replace") as file:
             return file.read()
-    except OSError:
+    except OSError as error:
+        raise_if_foreign(error)
         return ""
 
 
@@ -48,7 +51,8 @@ def proc_file(path: str) -> str:
     try:
         with open("/proc/" + path, "rb") as file:
             return os.fsdecode(file.read())
-    except OSError:
+    except OSError as error:
+        raise_if_foreign(error)
         return ""
 
 
@@ -87,7 +91,8 @@ def is_running(pid: int, start: int) -> bool:
         return len(fields) > 19 and int(fields[19]) == start and fields[0] not in ("Z", "X")
     try:
         os.kill(pid, 0)
-    except (OSError, OverflowError):
+    except (OSError, OverflowError) as error:
+        raise_if_foreign(error)
         return False
     return True
 
@@ -104,7 +109,8 @@ def pid_namespace() -> int:
 def _namespace_inode(kind: str) -> int:
     try:
         return os.stat("/proc/self/ns/" + kind).st_ino
-    except OSError:
+    except OSError as error:
+        raise_if_foreign(error)
         return 0
 
 
@@ -158,15 +164,17 @@ def write_whole(fd: int, data: "Union[bytes, bytearray, memoryview[int]]") -> No
 def remove_file(path: str) -> None:
     try:
         os.unlink(path)
-    except OSError:
-        pass  # Gone already, or the directory is read-only: the agent's next scan tries again.
+    except OSError as error:
+        # Gone already, or the directory is read-only: the agent's next scan tries again.
+        raise_if_foreign(error)
 
 
 def file_system(path: str) -> str:
     """Type of the file system that `path` is on, by its device number; '' when that cannot be told."""
     try:
         device = os.stat(path).st_dev
-    except OSError:
+    except OSError as error:
+        raise_if_foreign(error)
         return ""
     wanted = "%d:%d" % (os.major(device), os.minor(device))
     for line in content_of("/proc/self/mountinfo").splitlines():
@@ -180,6 +188,7 @@ def free_bytes(path: str) -> int:
     """Bytes that an ordinary user may still take."""
     try:
         facts = os.statvfs(path)
-    except OSError:
+    except OSError as error:
+        raise_if_foreign(error)
         return 0
     return facts.f_bavail * facts.f_frsize

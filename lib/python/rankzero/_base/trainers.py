@@ -4,6 +4,8 @@ import sys
 from typing import Any, Callable, Optional
 from weakref import ref
 
+from .interrupts import raise_if_foreign
+
 LIGHTNING = ("lightning.pytorch.trainer.trainer", "pytorch_lightning.trainer.trainer")
 TRANSFORMERS = "transformers.trainer"
 
@@ -23,7 +25,8 @@ class TrainerStep:
         """The steps before the one in progress, also of earlier jobs. None if the trainer is gone."""
         try:
             return self._read(self._trainer())
-        except (AttributeError, TypeError):
+        except (AttributeError, TypeError) as error:
+            raise_if_foreign(error)
             return None
 
     def logged_at(self) -> Optional[int]:

@@ -66,6 +66,9 @@ def _watch(torch: Any) -> None:
     try:
         load_start().watch(torch)
     except Exception as error:
+        from .._base.interrupts import raise_if_foreign  # Lazy, for a fast start-up.
+
+        raise_if_foreign(error)
         report_failure(error)
 
 

@@ -3,6 +3,8 @@
 import sys
 from typing import Any, List
 
+from .._base.interrupts import raise_if_foreign
+
 RELAXED = 2
 """`cudaStreamCaptureModeRelaxed`."""
 
@@ -26,5 +28,6 @@ def relax_this_thread() -> bool:
         name = ("hip" if torch.version.hip else "cuda") + "ThreadExchangeStreamCaptureMode"
         exchange = getattr(ctypes.CDLL(None), name, None) or getattr(ctypes.CDLL(torch._C.__file__), name)
         return bool(exchange(ctypes.byref(ctypes.c_int(RELAXED))) == 0)
-    except Exception:
+    except Exception as error:
+        raise_if_foreign(error)
         return False

@@ -7,9 +7,9 @@ to the agent as the ranks that the launcher then stops.
 import json
 import os
 import signal
-from contextlib import suppress
 from typing import Any
 
+from .._base.interrupts import suppress_own
 from .._base.patches import replace
 from .._base.process import pid_namespace
 from . import format
@@ -40,7 +40,7 @@ def _watch(popen: Any, parent: str) -> None:
                 drop_frame(error)
                 raise
             if was_running and code:
-                with suppress(Exception):
+                with suppress_own(Exception):
                     _leave_status(parent, self.pid, code)
             return code
 
@@ -56,7 +56,7 @@ def _leave_status(parent: str, pid: int, code: int) -> None:
         if not name.endswith(format.SUFFIX):
             continue
         directory = os.path.join(parent, name)
-        with suppress(OSError, ValueError):
+        with suppress_own(OSError, ValueError):
             with open(os.path.join(directory, format.IDENTITY_FILE), "rb") as file:
                 identity = json.load(file)
             if (identity["pid"], identity["pidns"]) == (pid, pid_namespace()):

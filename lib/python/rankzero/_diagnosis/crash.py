@@ -9,9 +9,9 @@ import os
 import sys
 import threading
 import time
-from contextlib import suppress
 from typing import Any, Callable, Dict, List, Optional
 
+from .._base.interrupts import suppress_own
 from .._base.patches import replace
 from .probe import Probe
 from .tracebacks import describe
@@ -69,7 +69,7 @@ class Crashes:
 
     def guarded(self, observer: Callable[..., None], *args: Any, **kwargs: Any) -> None:
         if os.getpid() == self._pid and not self._probe.is_closed:
-            with suppress(Exception):
+            with suppress_own(Exception):
                 observer(*args, **kwargs)
 
     def watch_multiprocessing(self, process: Any) -> None:

@@ -7,10 +7,10 @@ stream, as Lightning does it, that stream waits instead, and the training stream
 launch to the end of the backward pass.
 """
 
-from contextlib import suppress
 from typing import Any
 from weakref import WeakSet
 
+from .._base.interrupts import suppress_own
 from .patching import GradientHooks
 from .probe import Probe
 from .timing import COMPUTE, WAIT, StepTimer
@@ -41,7 +41,7 @@ class BucketWaits:
     def _unhook(self) -> None:
         """A group that outlives the interpreter must hold no Python object."""
         for group in list(self._groups):
-            with suppress(Exception):
+            with suppress_own(Exception):
                 group.unregister_pre_hook(HOOK_ID)
         self._groups.clear()
 

@@ -5,11 +5,11 @@ import json
 import mmap
 import os
 import struct
-from contextlib import suppress
 from functools import lru_cache
 from typing import Any, Mapping, Tuple
 
 from .._base.bounded_io import answers
+from .._base.interrupts import raise_if_foreign, suppress_own
 from .._base.process import is_in_memory, own_directory, remove_file, write_whole
 from . import format
 from .limits import RECORD_BYTES_MAX, RECORDS_FILE_BYTES
@@ -56,7 +56,7 @@ class ProbeFiles:
     def close(self) -> None:
         """Drops the mapping and the lock."""
         self.counters = None
-        with suppress(OSError):
+        with suppress_own(OSError):
             os.close(self._lock)
 
     def write_identity(self, identity: Mapping[str, Any]) -> None:
@@ -91,13 +91,14 @@ def read_counters(directory: str) -> Tuple[float, ...]:
             content = file.read()
         # Another version of rankzero may have more or fewer, in the same order.
         return struct.unpack("<%dd" % (len(content) // 8), content)
-    except (OSError, struct.error):
+    except (OSError, struct.error) as error:
+        raise_if_foreign(error)
         return ()
 
 
 def remove_directory(directory: str) -> None:
     """Removes the directory of a probe, if it exists."""
-    with suppress(OSError):
+    with suppress_own(OSError):
         for name in os.listdir(directory):
             remove_file(os.path.join(directory, name))
         os.rmdir(directory)

@@ -9,6 +9,7 @@ import sys
 from math import prod
 from typing import Any, Dict, List, Optional
 
+from .._base.interrupts import raise_if_foreign
 from .process_groups import backend_names, members_of, registry
 
 SIZE_VARIABLES = ("TORCH_FR_BUFFER_SIZE", "TORCH_NCCL_TRACE_BUFFER_SIZE")
@@ -56,7 +57,8 @@ def pending_collective() -> Dict[str, Any]:
         if active:
             return {"pending": _describe(min(active, key=lambda entry: entry["time_created_ns"]))}
         return {"pending": None} if any(recorders) else {}
-    except Exception:
+    except Exception as error:
+        raise_if_foreign(error)
         return {}
 
 
@@ -65,7 +67,8 @@ def _dumps_by_backend(native: Any) -> List[bytes]:
     dump = getattr(native, "_dump_fr_trace_json", None)
     try:
         return [] if dump is None else [dump(True, False, name) for name in sorted(backend_names())]
-    except TypeError:
+    except TypeError as error:
+        raise_if_foreign(error)
         return [native._dump_fr_trace_json(True, False)]
 
 

@@ -5,6 +5,7 @@ from threading import Lock
 from typing import Any, Callable, Dict, Set, Tuple
 from weakref import WeakKeyDictionary
 
+from .._base.interrupts import raise_if_foreign
 from .._base.patches import replace
 from . import format
 from .capture_mode import devices_in_use
@@ -143,7 +144,8 @@ class Gpu:
                     return
                 passed, phase = (0, None) if clock is None else clock.position()
                 is_idle = all(map(self._is_idle, self._used_streams()))
-        except RuntimeError:
+        except RuntimeError as error:
+            raise_if_foreign(error)
             return
         if is_idle:
             state = "queued" if "abort" in self._probe.disabled else "idle"

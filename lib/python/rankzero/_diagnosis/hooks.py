@@ -1,10 +1,10 @@
 """Installs the patches of patch_table.py, once per process. They do nothing while it has no probe."""
 
 import sys
-from contextlib import suppress
 from functools import partial
 from typing import Any, Callable, Dict, Optional, Tuple
 
+from .._base.interrupts import raise_if_foreign, suppress_own
 from .._base.patches import replace
 from . import flight_recorder, format
 from .gpu import Gpu, watch_streams
@@ -42,6 +42,7 @@ class TorchHooks:
                 apply("group", self._watch_group, self._skip)
             apply("worker", watch_workers, self._skip)
         except Exception as error:
+            raise_if_foreign(error)
             self._skip("torch", error)
 
     def attach(self, probe: Probe) -> None:
@@ -64,7 +65,7 @@ class TorchHooks:
 
     def _announce_group(self, probe: Probe) -> None:
         probe.fire("group")
-        with suppress(Exception):
+        with suppress_own(Exception):
             reason = flight_recorder.why_off(self._torch)
             if reason is not None and self._torch.distributed.get_world_size() > 1:
                 probe.disable("flight_recorder", reason)
@@ -85,6 +86,7 @@ class TorchHooks:
         try:
             self._torch.cuda._lazy_call(self._wrap_cuda)
         except Exception as error:
+            raise_if_foreign(error)
             self._skip("gpu", error)
 
     def _wrap_cuda(self) -> None:
@@ -96,6 +98,7 @@ class TorchHooks:
             self._observe(*CUDA_OBSERVERS)
             apply("stream", partial(watch_streams, self._patcher, partial(self._skip, "abort")), self._skip)
         except Exception as error:
+            raise_if_foreign(error)
             self._skip("gpu", error)
 
     def _observe(self, *names: str) -> None:
@@ -120,6 +123,7 @@ class TorchHooks:
                     training if training and on_enter(training.gpu if is_cuda else training, target) else None
                 )
             except Exception as error:
+                raise_if_foreign(error)
                 self._disable(check, error)
                 return None
 
@@ -128,6 +132,7 @@ class TorchHooks:
                 if on_leave and training is self._training:
                     on_leave(training.gpu if is_cuda else training, result)
             except Exception as error:
+                raise_if_foreign(error)
                 self._disable(check, error)
 
         return before, after
@@ -146,6 +151,7 @@ class TorchHooks:
             if self._training is not None:
                 self._training.after_step(optimizer)
         except Exception as error:
+            raise_if_foreign(error)
             self._disable("timing", error)
         self._has_stepped = True
 
@@ -155,7 +161,7 @@ class TorchHooks:
         def init_process_group(*args: Any, **kwargs: Any) -> Any:
             given = {**dict(zip(("backend", "init_method", "timeout", "world_size", "rank"), args)), **kwargs}
             self._set_group(format.GROUP_JOINING, lambda: (int(given["rank"]), int(given["world_size"])))
-            with suppress(Exception):
+            with suppress_own(Exception):
                 flight_recorder.turn_on(self._torch)
             result = FAILED
             try:
@@ -185,9 +191,9 @@ class TorchHooks:
 
     def _set_group(self, state: int, place: Callable[[], Tuple[int, int]]) -> None:
         group = None
-        with suppress(Exception):  # The arguments are optional.
+        with suppress_own(Exception):  # The arguments are optional.
             group = place()
-        with suppress(Exception):
+        with suppress_own(Exception):
             self._on_group(group)
         if self._training is not None:
             self._training.probe.counters[format.GROUP] = state

@@ -28,8 +28,10 @@ def when_imported(name: str, callback: Callable[[Any], None]) -> None:
 def _call(callback: Callable[[Any], None], module: Any) -> None:
     try:
         callback(module)
-    except Exception:
-        return
+    except Exception as error:
+        from .._base.interrupts import raise_if_foreign  # Lazy, for a fast start-up.
+
+        raise_if_foreign(error)
 
 
 class _Finder:

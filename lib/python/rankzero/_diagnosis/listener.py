@@ -9,9 +9,10 @@ import os
 import signal
 import sys
 import threading
-from contextlib import suppress
 from types import BuiltinFunctionType, FrameType
 from typing import Any, Callable, Dict, List, Optional
+
+from .._base.interrupts import raise_if_foreign, suppress_own
 
 STACK, ABORT, QUIT = b"s", b"k", b"q"
 FRAMES_MAX = 100
@@ -61,12 +62,13 @@ class Listener:
         """False if the script has closed all descriptors, after which the number may be one of its files."""
         try:
             return os.path.samestat(os.fstat(self._fifo), self._fifo_stat)
-        except OSError:
+        except OSError as error:
+            raise_if_foreign(error)
             return False
 
     def _run(self, started: threading.Event, ended: threading.Event) -> None:
         started.set()
-        with suppress(Exception):
+        with suppress_own(Exception):
             # Signals for the process must keep interrupting the main thread.
             signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
             self._serve()
@@ -78,7 +80,7 @@ class Listener:
             if ABORT in requests:
                 os.kill(os.getpid(), signal.SIGKILL)
             if requests.strip(QUIT):
-                with suppress(Exception):  # Whoever asked reports a missing answer.
+                with suppress_own(Exception):  # Whoever asked reports a missing answer.
                     self._write(self._answer())
             if QUIT in requests:
                 return

@@ -6,9 +6,9 @@ Each worker listens on the FIFO `worker-<pid>` in its rank's probe. An abort end
 import json
 import os
 import time
-from contextlib import suppress
 from typing import Any, Dict, List
 
+from .._base.interrupts import raise_if_foreign, suppress_own
 from .._base.patches import replace
 from .._base.process import remove_file
 from .boot import read_mark
@@ -23,7 +23,7 @@ def watch_workers(module: Any, name: str) -> None:
     original = getattr(module, name)
 
     def wrapper(*args: Any) -> Any:
-        with suppress(Exception):  # A rank without a probe has no directory.
+        with suppress_own(Exception):  # A rank without a probe has no directory.
             _listen(read_mark()[2])
         return original(*args)
 
@@ -42,7 +42,8 @@ def _listen(directory: str) -> None:
 def _is_other_process(pid: int) -> bool:
     try:
         os.kill(pid, 0)
-    except OSError:
+    except OSError as error:
+        raise_if_foreign(error)
         return False
     return pid != os.getpid()
 
@@ -55,7 +56,7 @@ def _own_stack() -> List[Dict[str, Any]]:
 
 def awaited_stack(directory: str, batches: Any) -> List[Dict[str, Any]]:
     """The frames of the worker whose batch the iterator `batches` needs next. Empty if there is none."""
-    with suppress(Exception):
+    with suppress_own(Exception):
         worker = batches._workers[batches._task_info[batches._rcvd_idx][0]]
         fifo = os.path.join(directory, "%s%d" % (PREFIX, worker.pid))
         remove_file(fifo + ".json")

@@ -7,6 +7,7 @@ from inspect import isfunction, signature, unwrap
 from types import CodeType, SimpleNamespace
 from typing import Any, Callable, List
 
+from .._base.interrupts import raise_if_foreign
 from .._base.patches import replace
 from .format import COLLECTIVES
 from .imports import when_imported
@@ -37,6 +38,7 @@ def apply(name: str, install: Callable[[Any, str], Any], disable: Disable) -> No
                 raise TypeError("%s has changed in PyTorch %s; upgrade rankzero" % (path, version))
             install(owner, attribute)
         except Exception as error:
+            raise_if_foreign(error)
             if since == OLDEST or _numbers(version) >= _numbers(since) or type(error) is not AttributeError:
                 disable(CHECKS[name], error)
 

@@ -1,9 +1,9 @@
 """The probe of one rank process: its counters, its records, and the events that checks subscribe to."""
 
 import time
-from contextlib import suppress
 from typing import Any, Callable, Dict, List, Tuple
 
+from .._base.interrupts import raise_if_foreign, suppress_own
 from . import format
 from .files import ProbeFiles
 from .limits import REASON_CHARS_MAX
@@ -67,6 +67,7 @@ class Probe:
             try:
                 callback(*args)
             except Exception as error:
+                raise_if_foreign(error)
                 self.disable(check, error)
 
     def guarded(self, check: str, callback: Callback) -> Callback:
@@ -76,6 +77,7 @@ class Probe:
             try:
                 callback(*args)
             except Exception as error:
+                raise_if_foreign(error)
                 self.disable(check, error)
 
         return hook
@@ -86,9 +88,11 @@ class Probe:
             return
         try:
             self._files.append({"type": type, "at": round(time.time() * 1000), "step": self.step, **fields})
-        except OSError:
-            pass  # Shared memory is full, or the directory is gone. Observations are soft state.
+        except OSError as error:
+            # Shared memory is full, or the directory is gone. Observations are soft state.
+            raise_if_foreign(error)
         except (TypeError, ValueError) as error:
+            raise_if_foreign(error)
             self.disable(type, error)
 
     def disable(self, check: str, reason: object) -> None:
@@ -104,7 +108,7 @@ class Probe:
     def identify(self, identity: Dict[str, Any]) -> None:
         """Publishes a more exact identity."""
         self.identity = identity
-        with suppress(OSError):
+        with suppress_own(OSError):
             self._files.write_identity(identity)
 
     def close(self) -> None:

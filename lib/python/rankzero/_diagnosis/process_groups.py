@@ -1,8 +1,9 @@
 """Facts about the process groups of `torch.distributed`, from its private registry."""
 
 import sys
-from contextlib import suppress
 from typing import Any, List, Set
+
+from .._base.interrupts import suppress_own
 
 
 def registry() -> Any:
@@ -30,6 +31,6 @@ def members_of(name: str) -> List[int]:
 
 def shortest_timeout_ms() -> float:
     """NaN if that of some group is unknown."""
-    with suppress(Exception):
+    with suppress_own(Exception):
         return 1000 * float(min(each.options._timeout.total_seconds() for each in _backends()))
     return float("nan")

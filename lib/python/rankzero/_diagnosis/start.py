@@ -8,10 +8,10 @@ descendant turns out to be a rank, this process was a launcher or a wrapper, and
 import atexit
 import os
 import sys
-from contextlib import suppress
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, Callable, Mapping, Optional, Tuple
 
+from .._base.interrupts import raise_if_foreign, suppress_own
 from .._base.messages import say_line
 from .._base.process import shm_dir
 from . import format, identity
@@ -110,6 +110,7 @@ def watch(torch: Any) -> None:
         if _probe is not None:
             _hooks.attach(_probe)
     except Exception as error:
+        raise_if_foreign(error)
         if _probe is None:
             raise
         _probe.disable("torch", error)
@@ -155,6 +156,7 @@ def _begin_under_supervisor(group: Optional[Tuple[int, int]]) -> None:
         try:
             _begin(identity.from_environment(group)[0], os.environ)
         except Exception as error:
+            raise_if_foreign(error)
             report_failure(error)
 
 
@@ -200,6 +202,7 @@ def _begin(fields: identity.Fields, env: Mapping[str, str]) -> Probe:
     try:
         _probe = probe = Probe(os.path.abspath(shm_dir(env)), {**identity.of_process(), **fields})
     except OSError as error:
+        raise_if_foreign(error)
         raise OSError("%s; free shared memory, or set RANKZERO_SHM_DIR" % error) from None
     if has_parent:
         probe.emit("parent", id=os.path.basename(directory)[: -len(format.SUFFIX)])
@@ -209,6 +212,7 @@ def _begin(fields: identity.Fields, env: Mapping[str, str]) -> Probe:
         try:
             import_module("." + name, __package__).install(probe)
         except Exception as error:
+            raise_if_foreign(error)
             probe.disable(name, error)
     if _hooks is not None:
         _hooks.attach(probe)
@@ -268,5 +272,5 @@ def _close() -> None:
         _logged_step = None
     if _hooks is not None:
         _hooks.detach()
-    with suppress(Exception):
+    with suppress_own(Exception):
         probe.close()

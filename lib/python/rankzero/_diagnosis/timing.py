@@ -5,9 +5,9 @@ Compute is the remainder. This module does not depend on PyTorch.
 """
 
 import time
-from contextlib import suppress
 from typing import Any, Callable, List, Optional
 
+from .._base.interrupts import suppress_own
 from .._base.trainers import TrainerStep
 from . import format
 from .gc_clock import GcClock
@@ -111,7 +111,7 @@ class StepTimer:
 
     def _flush_all(self) -> None:
         if self.device is not None and self._probe.capture is None:
-            with suppress(RuntimeError):  # The script reports a device that has failed.
+            with suppress_own(RuntimeError):  # The script reports a device that has failed.
                 for finished in self.device.collect():
                     self._add(finished)
         self.flush()

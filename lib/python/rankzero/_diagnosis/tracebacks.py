@@ -9,6 +9,7 @@ import sys
 import traceback
 from typing import Any, Dict, List, Optional, Tuple
 
+from .._base.interrupts import raise_if_foreign
 from .limits import CHAIN_LENGTH_MAX, ERROR_MESSAGE_BYTES_MAX, TRACEBACK_BYTES_MAX
 
 Stack = List[Tuple[Any, int]]
@@ -84,7 +85,8 @@ def _with_callers(stack: Stack) -> Stack:
 def _summary(error: BaseException) -> Dict[str, str]:
     try:
         message = str(error)
-    except Exception:
+    except Exception as failure:
+        raise_if_foreign(failure)
         message = ""
     return {"type": type(error).__name__[:100], "message": _shorten(message, ERROR_MESSAGE_BYTES_MAX)}
 

@@ -16,6 +16,7 @@ from weakref import ref
 
 from .._base import active_run
 from .._base.device import Arriving, never_free, without_stop
+from .._base.interrupts import raise_if_foreign
 from .._base.optimizer_steps import OptimizerSteps
 from .._base.patches import replace
 from .._base.trainers import TrainerStep, find_trainer
@@ -179,6 +180,7 @@ class Auto:
             if self._norm is not None or now > self._look_at:
                 self._add_seldom(values, optimizer, now)
         except Exception as error:
+            raise_if_foreign(error)
             self._turn_off(run, error)
         self._ended, self._waited = now, 0.0
 

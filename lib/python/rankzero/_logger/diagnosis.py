@@ -1,12 +1,12 @@
 """Connects a run to the diagnosis probe of this process."""
 
 import sys
-from contextlib import suppress
 from importlib import import_module
 from typing import Any, Mapping
 from weakref import ref
 
 from .._base.format import Kind
+from .._base.interrupts import raise_if_foreign, suppress_own
 from .._base.messages import say_line
 from .._diagnosis.boot import is_enabled
 
@@ -22,7 +22,8 @@ def join(run: Any, origin: Mapping[str, Any], env: Mapping[str, str]) -> None:
     try:
         _start().join(origin, env, lambda: -1 if getattr(weak(), "_counts_rows", True) else weak()._step)
     except Exception as error:
-        with suppress(Exception):
+        raise_if_foreign(error)
+        with suppress_own(Exception):
             _report_no_probe(run, error)
     if run.resumed or run._first_step > 0:
         mark_resumed()
@@ -44,7 +45,7 @@ def _report_no_probe(run: Any, error: Exception) -> None:
 
 def mark_resumed() -> None:
     """Tells the probe that its own count is not the script's step. Never raises."""
-    with suppress(Exception):
+    with suppress_own(Exception):
         start = _loaded()
         start.current().counters[start.format.RESUMED] = 1
 
@@ -53,7 +54,7 @@ def end_run(journal: str, has_failed: bool) -> None:
     """Lets the probe of a run write its last records before the run's end is stored. Never raises."""
     start = _loaded()
     if start is not None:
-        with suppress(Exception):
+        with suppress_own(Exception):
             start.end_run(journal, has_failed)
 
 
@@ -72,7 +73,7 @@ def report_off(run: Any, check: str, reason: object) -> None:
 def shared_loop() -> Any:
     """The module that has this process's hooks on optimizers and loaders."""
     if STARTED_BY_SUPERVISOR in sys.modules:
-        with suppress(ImportError):  # An earlier release of the command has none.
+        with suppress_own(ImportError):  # An earlier release of the command has none.
             return import_module(STARTED_BY_SUPERVISOR.replace(".boot", ".loop"))
     from .._diagnosis import loop
 
@@ -83,7 +84,7 @@ def before_run_ends() -> None:
     """At exit, lets a probe that `init()` started write its last records. Never raises."""
     start = sys.modules.get(__name__.rsplit(".", 2)[0] + "._diagnosis.start")
     if start is not None:
-        with suppress(Exception):
+        with suppress_own(Exception):
             start.before_run_ends()
 
 

@@ -8,6 +8,7 @@ import re
 import sys
 from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Tuple
 
+from .._base.interrupts import raise_if_foreign
 from .._base.limits import WORLD_SIZE_MAX
 from .launchers import LOOPBACK
 
@@ -29,7 +30,8 @@ def ask_initialised() -> Optional[Known]:
             rank, world, local = ask(loaded)
             if 0 <= rank < world <= WORLD_SIZE_MAX and world > 1:
                 return Known(source, int(rank), int(world), None if local is None else int(local))
-        except Exception:
+        except Exception as error:
+            raise_if_foreign(error)
             continue
     return None
 
@@ -48,8 +50,8 @@ def with_store_address(env: Mapping[str, str]) -> Dict[str, str]:
             store = store.underlying_store
         if store.host and not re.fullmatch(LOOPBACK, store.host):
             return {**env, "MASTER_ADDR": store.host, "MASTER_PORT": str(store.port)}
-    except Exception:
-        pass
+    except Exception as error:
+        raise_if_foreign(error)
     return dict(env)
 
 
