@@ -135,6 +135,8 @@ export interface Bodies {
     exit: number | null; error?: { type: string; message: string }; logged: number; refused: number
     /** The process is about to terminate by this signal; `exit` is null. */
     signal?: string
+    /** SIGTERM has stopped the training, in a framework that then exits with 0. */
+    interrupted?: true
   }
 }
 

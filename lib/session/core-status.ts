@@ -25,7 +25,9 @@ export function finalStatus(facts: EndFacts): Verdict {
   const ends = new Ends(facts)
   const failed = failures(ends).map(({ failure }) => failure)
   const stopped = stopOf(ends)
-  return { status: withEvidence(ends, failed, statusOf(ends, failed, stopped)), failed, stopped }
+  const status = withEvidence(ends, failed, statusOf(ends, failed, stopped))
+  const isInterrupted = ends.last.some(({ endRecord }) => endRecord?.interrupted === true)
+  return { status: status === 'finished' && isInterrupted ? 'killed' : status, failed, stopped }
 }
 
 /** For a session whose workers' exits were not all seen, or whose launcher has given its own exit status. */

@@ -36,6 +36,16 @@ describe('final status', () => {
     expect(status(members, seen).failed.map((f) => f.rank)).toEqual([1])
   })
 
+  it('is killed instead of finished when SIGTERM has interrupted the last attempt of a rank', () => {
+    const interrupted = member(0, { endRecord: { exit: 0, logged: 1, refused: 0, interrupted: true } })
+    const event = { type: 'signal', signal: 'SIGTERM', by: 'preemption' } as const
+    const retry = member(0, { attempt: interrupted.attempt + 1, instance: 'retry', pid: 200 })
+    expect(status([interrupted, member(1)])).toMatchObject({ status: 'killed', failed: [] })
+    expect(status([interrupted, member(1)], [{ host: 'h', at: 1, event }]).status).toBe('preempted')
+    expect(status([interrupted, member(1, gone({ signal: 'SIGKILL' }))]).status).toBe('failed')
+    expect(status([interrupted, retry, member(1)]).status).toBe('finished')
+  })
+
   it('is killed when a signal came to the supervisor', () => {
     const seen: Seen[] = [{ host: 'h', at: 1, event: { type: 'signal', signal: 'SIGTERM' } }]
     expect(status([member(0, gone({ signal: 'SIGTERM' }))], seen, 1).status).toBe('killed')

@@ -5,10 +5,11 @@ Out: one run per training. It begins when the trainer first asks for it, since L
 ranks itself, in `fit()`.
 """
 
+import os
 import sys
 from argparse import Namespace
 from functools import partial
-from typing import Any, Callable, Dict, Mapping, Optional, Tuple, Union
+from typing import Any, Callable, Dict, Mapping, Optional, Sequence, Tuple, Union
 from weakref import WeakKeyDictionary, ref
 
 try:
@@ -19,6 +20,7 @@ except ImportError:
     from pytorch_lightning.loggers.logger import Logger
 
 from ._base.trainers import lightning_step
+from ._diagnosis.imports import when_imported
 from ._logger import start, trainings
 from ._logger.checkpoints import LightningCheckpoints
 from ._logger.deferred_run import DeferredRun
@@ -51,6 +53,18 @@ def _running_call() -> Tuple[Optional[str], Any, Any, Any]:
     return CALLS[frame.f_code.co_name], given.get("self"), given.get("model"), given.get("ckpt_path")
 
 
+def _calling_trainer(logger: "RankzeroLogger") -> Any:
+    """A logger has no reference to its trainer, which reads `log_dir` before any other call."""
+    frame: Any = sys._getframe()
+    while frame is not None:
+        if frame.f_code.co_name in ("log_dir", *CALLS):
+            owner = frame.f_locals.get("self")
+            if hasattr(owner, "default_root_dir") and logger in getattr(owner, "loggers", ()):
+                return owner
+        frame = frame.f_back
+    return None
+
+
 class _Checkpoints(LightningCheckpoints, Callback):  # type: ignore[misc]
     def __init__(self, logger: "RankzeroLogger") -> None:
         super().__init__()
@@ -61,8 +75,15 @@ class _Checkpoints(LightningCheckpoints, Callback):  # type: ignore[misc]
 
     def on_train_start(self, trainer: Any, pl_module: Any) -> None:
         self._logger._choose_run(True, self.loaded, pl_module)
+        self.run()._set_interrupted(False)
         if self.loaded is not None:
             begin_training(self.run(), None, self.loaded)
+
+    def on_exception(self, trainer: Any, pl_module: Any, exception: BaseException) -> None:
+        # Under DDP, a rank that got no signal itself raises the exception too.
+        is_sigterm = trainer.received_sigterm or type(exception).__name__ == "SIGTERMException"
+        if is_sigterm and trainer.state.fn == "fit" and self._logger._run is not None:
+            self._logger._run._set_interrupted(True)
 
 
 class RankzeroLogger(Logger):  # type: ignore[misc]
@@ -73,12 +94,39 @@ class RankzeroLogger(Logger):  # type: ignore[misc]
     from scratch gets a new run if the open one holds a training, as in cross-validation.
 
     Args:
-        **init: Arguments for `rankzero.init()`, such as `project` and `name`.
+        project: The project of the run, and the first part of `log_dir` below the root.
+        name: The display name of the run.
+        config: The hyperparameters, in addition to those of `save_hyperparameters()`.
+        key: The key by which a later job finds and resumes the run.
+        tags: The tags of the run.
+        group: The group that the run belongs to.
+        notes: A description of the run.
+        resume: `"allow"`, `"must"` or `"never"`: whether to continue the newest run with this key.
+        mode: `"disabled"` turns logging off.
+        dir: The parent of the run directories. It does not affect `log_dir`.
+        **init: Other arguments for `rankzero.init()`. In a LightningCLI config, put them under `dict_kwargs`.
     """
 
-    def __init__(self, **init: Any) -> None:
+    def __init__(
+        self,
+        project: Optional[str] = None,
+        name: Optional[str] = None,
+        config: Any = None,
+        key: Optional[str] = None,
+        tags: Optional[Sequence[str]] = None,
+        group: Optional[str] = None,
+        notes: Optional[str] = None,
+        resume: Optional[str] = None,
+        mode: Optional[str] = None,
+        dir: Union[str, "os.PathLike[str]", None] = None,
+        **init: Any,
+    ) -> None:
         super().__init__()
-        self._init = init
+        named = dict(project=project, name=name, config=config, key=key, tags=tags, group=group, notes=notes)
+        named.update(resume=resume, mode=mode, dir=dir)
+        self._init = {**{option: value for option, value in named.items() if value is not None}, **init}
+        self._root: Optional[str] = None
+        """The `default_root_dir` of the last trainer."""
         self._model: Callable[[], Any] = _no_model
         """From the start of a fit, validation or test until its first metrics."""
         self._checkpoints = _Checkpoints(self)
@@ -151,11 +199,23 @@ class RankzeroLogger(Logger):  # type: ignore[misc]
         """Run id, the same on all ranks."""
         return self.experiment.id or "run"
 
+    @property
+    def log_dir(self) -> str:
+        """`default_root_dir/name/version`, which also holds the default checkpoints.
+
+        Until a trainer has used this logger, the root is the working directory; `trainer.log_dir` is exact.
+        """
+        trainer = _calling_trainer(self)
+        if trainer is not None:
+            self._root = trainer.default_root_dir
+        return os.path.join(self._root or os.getcwd(), self.name, self.version)
+
     def log_graph(self, model: Any, input_array: Any = None) -> None:
         """The only call that tells a logger about the trainer. The graph is not logged."""
         self._model = ref(model)
         trainer = getattr(model, "_trainer", None)
         if trainer is not None:
+            self._root = trainer.default_root_dir
             self._checkpoints.join(trainer)
         if trainer is not None and trainer.state.fn == "fit" and self._checkpoints.loaded is not None:
             self._choose_run(True, self._checkpoints.loaded, model)
@@ -189,3 +249,9 @@ class RankzeroLogger(Logger):  # type: ignore[misc]
         if self._is_fitting and self._is_unused and self._run is not None:
             trainings.release(self._run)
         self._is_fitting = False
+
+
+# `Trainer.log_dir` reads `log_dir` only from CSV and TensorBoard loggers, and `save_dir` from the others.
+# Setting `save_dir` would move the checkpoints. If both packages are installed, a script may use either.
+for _package in ("lightning.pytorch", "pytorch_lightning"):
+    when_imported(_package + ".loggers.csv_logs", lambda module: module.CSVLogger.register(RankzeroLogger))

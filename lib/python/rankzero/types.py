@@ -448,6 +448,9 @@ class Run:
     def _refuse(self, cause: str, values: Mapping[str, Any]) -> None:
         """Counts and reports values that a drop-in does not store. `cause` is one of `refusals.CAUSES`."""
 
+    def _set_interrupted(self, is_interrupted: bool) -> None:
+        """Whether SIGTERM has stopped the training, in a framework that then exits with 0."""
+
     def _stop_flag(self) -> Optional[StopFlag]:
         return None
 

@@ -17,6 +17,7 @@ from typing import Any, Callable, Dict, List, NamedTuple, Optional, Tuple
 from weakref import ref
 
 from .._base.format import Kind
+from .._base.interrupts import raise_if_foreign
 from .._base.limits import LOGGER_TICK_MS
 from .._base.messages import say_line
 from .._diagnosis.imports import when_imported
@@ -105,6 +106,7 @@ def _start_autolog(weak: Callable[[], Any], _: Any) -> None:
         try:
             lifecycle.autolog = autolog.start(torch, type(run))
         except Exception as error:
+            raise_if_foreign(error)
             diagnosis.report_off(run, "automatic_metrics", error)
 
 
@@ -143,6 +145,7 @@ class Lifecycle:
         self._exit: Optional[int] = None
         """The status with which this process is about to exit, as a hook saw it."""
         self._error: Optional[Dict[str, str]] = None
+        self.is_interrupted = False
         self._ending = False
         self._stop = threading.Event()
         self._pod: Optional[PodNews] = None
@@ -353,6 +356,8 @@ class Lifecycle:
                 body: Dict[str, Any] = {"exit": exit} if signal is None else {"exit": None, "signal": signal}
                 if error is not None:
                     body["error"] = error
+                if self.is_interrupted:
+                    body["interrupted"] = True
                 body["logged"] = self._journal.logged
                 body["refused"] = recorder.refusals.total
                 recorder.payload(Kind.end, body)

@@ -517,6 +517,10 @@ class WorkerRun(Run, RunState):
         self._attachments.note_unlogged(name, why)
 
     @_fork_aware
+    def _set_interrupted(self, is_interrupted: bool) -> None:
+        self._lifecycle.is_interrupted = is_interrupted
+
+    @_fork_aware
     def _stop_flag(self) -> Optional[StopFlag]:
         return self._stop
 
