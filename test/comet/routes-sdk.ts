@@ -114,7 +114,7 @@ export const SDK_ROUTES: Route[] = [
   post('batch/logger/experiment/metric', {
     experimentKey: 'str',
     values: [{
-      metricName: 'str', metricValue: 'number or str', step: 'int?', epoch: 'int?', context: 'str?',
+      metricName: 'str', metricValue: 'number or str', step: 'int?', epoch: 'num?', context: 'str?',
       timestamp: 'int',
     }],
   }, metricBatch, { auth: 'header', kind: 'metric', items: itemsOf }),
