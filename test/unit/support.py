@@ -11,7 +11,7 @@ from pathlib import Path
 from unittest import mock
 
 import rankzero
-from rankzero._base import messages
+from rankzero._base import messages, process
 from rankzero._base.format import Kind
 from rankzero._logger import agent
 from rankzero._rank import select_run
@@ -38,6 +38,8 @@ class ClientTest(unittest.TestCase):
             "RANKZERO_DIAGNOSIS": "0",
         }
         self.use(mock.patch.dict(os.environ, env, clear=True))
+        # Otherwise the log of a job's runs would go to the machine's shared memory, and outlive the test.
+        self.use(mock.patch.object(process, "SHARED_MEMORY", str(self.root)))
         self.use(mock.patch.object(sys, "argv", ["train.py"]))
         self.use(mock.patch.object(agent.AgentKeeper, "_start"))
         self.use(mock.patch.object(messages, "_told", set()))
