@@ -37,4 +37,7 @@ def placement_note(verdict: str, role: str, kind: str) -> Optional[str]:
         sharing = SHARING_BY_ID if kind in ("drop-in", "id") else SHARING
         sharing = SHARING_BY_FLAGS if verdict == "repeat" else sharing
         return "this launch starts a new run, because %s. %s" % (NEW_RUN_REASONS[verdict], sharing)
+    if verdict == "follows" and kind == "id":
+        # The script asked for this run, as Lightning's CometLogger does in each spawned process.
+        return None
     return WARNINGS.get(verdict)
