@@ -275,6 +275,12 @@ describe('facts', () => {
     expect(tellings('k', later, known, 9)).toHaveLength(1)
   })
 
+  test('name rankzero as the creator, unless the script names another', () => {
+    const others = [{ key: 'Created from', value: 'Catalyst' }]
+    expect([picture, { ...picture, others }].map((one) => factsOf(one, []).get('other Created from')))
+      .toEqual(['"rankzero"', '"Catalyst"'])
+  })
+
   test('have group and notes as others, where Comet looks for them', () => {
     const others = [{ key: 'group', value: 'of run.other' }, { key: 'more', value: 1 }]
     const facts = factsOf({ ...picture, group: 'sweep-3', notes: 'two\nlines', others }, [])

@@ -25,6 +25,7 @@ const KINDS = ['other', 'tag', 'param', 'node', 'git', 'system'] as const
 
 /** Whose experiment it is; told first. And which runs were in it before. */
 const [OWNER, EARLIER] = ['rankzero run', 'rankzero earlier runs']
+const CREATOR = 'Created from'
 
 /** Of what the server answers when asked for others, or parameters. Null: it has none of this name. */
 export function currentOf(answer: Readonly<Record<string, unknown>> | null, wanted: string): string | null {
@@ -54,7 +55,8 @@ export function factsOf(
   set('other', OWNER, picture.run)
   if (earlier.length > 0) set('other', EARLIER, earlier.join(', '))
   set('other', 'Name', textOf(picture.name))
-  set('other', 'Created from', 'rankzero')
+  // Framework loggers set it to their own name.
+  if (!picture.others?.some(({ key }) => key === CREATOR)) set('other', CREATOR, 'rankzero')
   set('other', 'rankzero ranks', picture.ranks)
   if (picture.status !== null) set('other', 'rankzero status', picture.status)
   // Comet's own names for them: its table groups experiments by an other.
