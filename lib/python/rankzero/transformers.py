@@ -48,6 +48,8 @@ class RankzeroCallback(TrainerCallback):  # type: ignore[misc]
     _is_saved = False
     """The step of the stop has its checkpoint."""
     _has_raised_limit = False
+    _epoch_step: Optional[int] = None
+    """The last step with a `train/epoch`. The trainer repeats the epoch in every log of a step."""
 
     def __init__(self, *, save_and_stop: bool = False, **init: Any) -> None:
         self._save_and_stop = save_and_stop
@@ -81,9 +83,9 @@ class RankzeroCallback(TrainerCallback):  # type: ignore[misc]
         elif self._search_start is not None:
             run.load_state_dict(self._search_start)
         self._checkpoints = TrainerCheckpoints(run, state, counts_steps=True)
-        self._is_training, self._model = True, _weak(model)
+        self._is_training, self._model, self._epoch_step = True, _weak(model), None
         if state.is_world_process_zero:
-            run.params({**args.to_sanitized_dict(), **(getattr(state, "trial_params", None) or {})})
+            run.params({**_settings(args, model), **(getattr(state, "trial_params", None) or {})})
 
     def on_train_end(self, args: Any, state: Any, control: Any, **_: Any) -> None:
         self._is_training = False
@@ -138,6 +140,8 @@ class RankzeroCallback(TrainerCallback):  # type: ignore[misc]
             if name in logs:
                 run.other(name, logs[name])
         values = {_as_others(name): value for name, value in logs.items() if _is_curve(name, value)}
+        if values and self._is_training and "epoch" in logs and self._epoch_step != state.global_step:
+            values["train/epoch"], self._epoch_step = logs["epoch"], state.global_step
         strategy = getattr(args, "eval_strategy", None) or getattr(args, "evaluation_strategy", "no")
         log = partial(_log, values, state.global_step, not self._is_training, strategy != "no")
         if isinstance(run, DeferredRun):
@@ -172,6 +176,18 @@ def _nothing() -> None:
 
 def _weak(value: Any) -> Callable[[], Any]:
     return _nothing if value is None else ref(value)
+
+
+def _settings(args: Any, model: Any) -> Dict[str, Any]:
+    """`to_sanitized_dict()` adds the batch sizes, but turns `None`, lists and dicts into text."""
+    settings = {**args.to_sanitized_dict(), **args.to_dict()}
+    try:
+        config = getattr(model, "config", None)
+        if config is not None:
+            settings["model_config"] = config.to_dict() if hasattr(config, "to_dict") else config
+    except Exception as error:
+        say_once("transformers", "model_config", "it cannot be read (%r), so it is not recorded" % error)
+    return settings
 
 
 def _batch_size_search() -> Any:
