@@ -33,10 +33,14 @@ export const signalText = ({ signal, host, by }: StopStatus): string =>
 
 function exitText({ exit, signal, error, cause }: Failed): string {
   if (cause === 'node-lost') return 'was lost with its node'
-  const thrown = error === undefined ? '' : ` (${error.type}: ${firstLine(error.message)})`
+  const detail = firstLine(error?.message ?? '')
+  const thrown = error === undefined ? '' : ` (${error.type}${detail === '' ? '' : `: ${detail}`})`
   if (signal !== null && thrown !== '') return `failed${thrown}, then was killed by ${signal}`
   if (signal !== null) return `was killed by ${signal}`
   if (cause === 'probe' && exit === null && thrown !== '') return `failed${thrown}`
+  // The client records 130 before the process ends. Python then dies of SIGINT, or exits with 1 if an exit
+  // handler has called exec().
+  if (exit === 130 && error?.type === 'KeyboardInterrupt') return `was interrupted${thrown}`
   return exit === null ? `exited with an unknown status${thrown}` : `exited with status ${exit}${thrown}`
 }
 

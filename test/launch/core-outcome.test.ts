@@ -35,6 +35,11 @@ test('a failure is one line with rank, host, pid, cause and last step', () => {
   expect(failureLine({ ...base, signal: null, cause: 'node-lost' }))
     .toBe('rank 2 on node7 (pid 41) was lost with its node, last step 90')
   expect(failureLine({ ...base, rank: -1 })).toBe('COMMAND on node7 (pid 41) was killed by SIGKILL')
+  const interrupted = { ...base, signal: null, error: { type: 'KeyboardInterrupt', message: '' } }
+  expect(failureLine({ ...interrupted, exit: 130 }))
+    .toBe('rank 2 on node7 (pid 41) was interrupted (KeyboardInterrupt), last step 90')
+  expect(failureLine({ ...interrupted, exit: 3 }))
+    .toBe('rank 2 on node7 (pid 41) exited with status 3 (KeyboardInterrupt), last step 90')
 })
 
 test('its output is named where it is known', () => {
