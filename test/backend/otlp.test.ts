@@ -1,7 +1,7 @@
 /** Backend otlp: what OpenTelemetry's variables mean, and which buckets a histogram has. */
 import { describe, expect, it, test } from 'vitest'
 import { pairsOf } from '../../lib/backend/otlp/core-attributes.ts'
-import { itemsOfCounts, metricsBody } from '../../lib/backend/otlp/core-metrics.ts'
+import { itemsOfCounts, metricsBody, nanos } from '../../lib/backend/otlp/core-metrics.ts'
 import { placesOf, whyGrpc, whyUnusable } from '../../lib/backend/otlp/core-places.ts'
 import type { StreamCounts } from '../../lib/backend/port.ts'
 import { histogramOf } from '../../lib/record/histogram.ts'
@@ -57,4 +57,8 @@ test('each value of a histogram is in the bucket that it belongs to', () => {
       expect(Number(count)).toBe(beyond.filter((value) => value > low && value <= high).length)
     })
   }
+})
+
+test('a fractional time is a whole number of nanoseconds', () => {
+  expect(nanos(1000.75)).toBe('1001000000')
 })

@@ -7,7 +7,7 @@ import { factsOf, tellings } from '../../lib/backend/comet/core-facts.ts'
 import { usableKey } from '../../lib/backend/comet/index.ts'
 import { backendSettings } from '../../lib/backend/index.ts'
 import { cometKey, nameOf, rootOf, serverOfKey, textOf } from '../../lib/backend/comet/core-names.ts'
-import { metricsOf } from '../../lib/backend/comet/core-values.ts'
+import { lineOf, metricsOf } from '../../lib/backend/comet/core-values.ts'
 import { Budget } from '../../lib/backend/core-budget.ts'
 import { skewOf } from '../../lib/http/core-answer.ts'
 import { COMET_THROTTLED_MS } from '../../lib/backend/comet/limits.ts'
@@ -26,6 +26,11 @@ const rowOf = (row: Partial<Row>, has: string[] = [], ranks?: [number, number | 
 })
 const named = (...args: Parameters<typeof metricsOf>): Record<string, unknown> =>
   Object.fromEntries(metricsOf(...args).map(({ metricName, metricValue }) => [metricName, metricValue]))
+
+test('a console line has a whole timestamp, even if the clock offset of its rank is fractional', () => {
+  const text = { n: 1, time: 1000.75, rank: 0, world: 1, stream: 'stdout', line: 'a' } as const
+  expect(lineOf(text).localTimestamp).toBe(1001)
+})
 
 describe('names', () => {
   test('a key that fits is used, any other by its digest', () => {

@@ -45,5 +45,7 @@ export const systemOf = ({ host, time, step, values }: StreamSystem): MetricValu
   }))
 
 export const lineOf = (text: StreamText): OutputLine => ({
-  stderr: text.stream === 'stderr', output: ownedLine(text), localTimestamp: text.time, offset: text.n,
+  stderr: text.stream === 'stderr', output: ownedLine(text), offset: text.n,
+  // The clock offset of a rank can be a fraction of a millisecond.
+  localTimestamp: Math.round(text.time),
 })

@@ -33,7 +33,7 @@ export interface Origin {
 }
 
 /** Nanoseconds of a time in ms, as a text: they have 64 bits. */
-export const nanos = (ms: number): string => `${ms}000000`
+export const nanos = (ms: number): string => `${Math.round(ms)}000000`
 
 const gaugeOf = (time: number, value: number | string, step: number): string => {
   const told = `"timeUnixNano":"${nanos(time)}","asDouble":${jsonText(value)}`
