@@ -27,6 +27,37 @@ class CometTest(ClientTest):
         self.addCleanup(config_files.entries.cache_clear)
 
 
+class Saving(CometTest):
+    def test_a_later_process_reads_the_settings_but_no_credentials(self):
+        secrets = {"COMET_API_KEY": "hidden", "COMET_URL_OVERRIDE": "https://me:hidden@host/"}
+        with mock.patch.dict(os.environ, secrets, COMET_PROJECT_NAME="a # b", OTHER="hidden"):
+            get_config()["comet.experiment_key"] = "k" * 32
+            get_config().save(directory=".", comet_timeout_http=7)
+        settings.logged_in.clear()
+        config_files.entries.cache_clear()
+        self.assertEqual(get_config("comet.experiment_key"), "k" * 32)
+        self.assertEqual(get_config("comet.project_name"), "a # b")
+        self.assertEqual(get_config().get_int(None, "comet.timeout.http"), 7)
+        self.assertNotIn("hidden", Path(".comet.config").read_text())
+
+    def test_only_force_replaces_a_file_and_it_keeps_a_backup(self):
+        path = write(".comet.config", "[comet]\nworkspace = old")
+        login(workspace="new")
+        with mock.patch.object(settings, "say_once") as say:
+            get_config().save(directory=".")
+            get_config().save(directory="absent")
+        self.assertEqual(say.call_count, 2)
+        self.assertIn("old", path.read_text())
+        get_config().save(filename=path, force=True)
+        self.assertIn("workspace = new", path.read_text())
+        self.assertIn("old", Path(".comet.config.bak").read_text())
+
+    def test_an_unsupported_method_warns(self):
+        with mock.patch("rankzero._compat.shims.say_once") as say:
+            get_config().display()
+        self.assertIn("display", str(say.call_args))
+
+
 class Files(CometTest):
     def test_syntax(self):
         for name, content, project in [

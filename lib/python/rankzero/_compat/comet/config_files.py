@@ -3,8 +3,9 @@
 import json
 import os
 import re
+import shutil
 from functools import lru_cache
-from typing import Dict, Iterator, List, NamedTuple, Tuple
+from typing import Any, Dict, Iterator, List, NamedTuple, Tuple
 
 from ..shims import say_once
 
@@ -12,6 +13,8 @@ FILE = ".comet.config"
 SECTION = r"((?:\[\s*)+)([^\]]+?)[\s\]]*\]\s*([#;].*)?"
 OPTION = r"""("[^"]*"|'[^']*'|[^#;"'=:\s][^=:]*?)\s*[=:]\s*(.*)"""
 QUOTED = r"""(["'])(.*?)\1\s*(#.*)?"""
+CREDENTIAL = r"API_KEY|TOKEN|SECRET|PASSWORD|HEADER|=.*//[^/]*@"
+"""Matches `NAME=value`."""
 
 
 class Entry(NamedTuple):
@@ -33,6 +36,20 @@ def entries() -> Dict[str, Entry]:
     for path in map(os.path.abspath, filter(os.path.isfile, reversed(paths))):
         found.update((name, Entry(value, path)) for name, value in _read(path).items() if value)
     return found
+
+
+def write(path: str, values: Dict[str, Any], force: bool) -> None:
+    """Saves the `COMET_*` values. Raises FileExistsError unless `force`, which keeps a backup."""
+    lines = ["[comet]"]
+    for name, value in sorted(values.items()):
+        text = ",".join(map(str, value)) if isinstance(value, (list, tuple)) else str(value)
+        is_setting = name.startswith("COMET_") and name != "COMET_CONFIG" and value is not None
+        if is_setting and not re.search(CREDENTIAL, "%s=%s" % (name, text)):
+            lines.append("%s = %s" % (name[len("COMET_") :].lower(), '"%s"' % text if "#" in text else text))
+    if force and os.path.isfile(path):
+        shutil.copy(path, path + ".bak")
+    with open(path, "w" if force else "x", encoding="utf-8") as file:
+        file.write("\n".join(lines) + "\n")
 
 
 def _read(path: str) -> Dict[str, str]:

@@ -156,6 +156,7 @@ they are. A non-scalar loss, a tensor subclass and a device without streams are 
   [role](../guide/roles.md) `api`, from one process at a time. A metric that the training has too becomes
   `NAME/role/api`, and the training's parameters take precedence. `rankzero run` still creates its own run.
 - **`API`** finds a local run with `get_experiment_by_key()`, `get_experiment()` or `get()`.
+- **`get_config().save()`** writes `.comet.config` without the API key and other credentials.
 - **`get_experiment_key()`** of a dict is Comet's. If only a run with the key of an earlier rankzero release
   exists, it returns that key.
 - Other methods of the API, other commands and other integrations are not supported.

@@ -7,8 +7,8 @@ from typing import Any, Dict, List, Optional, Sequence
 from urllib.parse import quote
 
 from ..._logger.agent import NO_API_KEY
-from ..shims import say_once
-from .config_files import entries
+from ..shims import missing, say_once
+from .config_files import FILE, entries, write
 
 logged_in: Dict[str, Any] = {}
 """What the script has set, by the name of the variable."""
@@ -47,6 +47,40 @@ class Config:
         return (
             found.strip().lower() in ("1", "t", "true", "y", "yes", "on") if isinstance(found, str) else found
         )
+
+    def get_int(
+        self, user_value: Any, config_name: str, default: Any = None, not_set_value: Any = None
+    ) -> Optional[int]:
+        found = self.get_string(user_value, config_name, default, not_set_value)
+        return None if found is None else int(found)
+
+    get_raw = get_string
+
+    def save(
+        self,
+        directory: Any = None,
+        filename: Any = None,
+        save_all: bool = False,
+        force: bool = False,
+        **more: Any,
+    ) -> None:
+        """Writes the settings, except for credentials: scripts save them beside results that they upload."""
+        path = os.path.join(directory, FILE) if directory is not None else filename
+        path = os.path.expanduser(path or os.environ.get("COMET_CONFIG") or "~/" + FILE)
+        path = os.path.join(path, FILE) if os.path.isdir(path) else path
+        values = {name: self[name] for name in (*entries(), *os.environ, *logged_in)}
+        values.update((_variable_of(name), value) for name, value in more.items())
+        try:
+            write(path, values, force)
+        except FileExistsError:
+            say_once("comet", "config.save", "%s exists and is unchanged: pass force=True" % path)
+        except OSError as error:
+            say_once("comet", "config.save", "the settings are not saved (%s)" % error)
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("_"):
+            raise AttributeError(name)
+        return missing("comet", "config." + name)
 
 
 def get_config(setting: Optional[str] = None) -> Any:
