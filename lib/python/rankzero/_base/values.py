@@ -2,6 +2,7 @@
 import math
 import sys
 from collections import UserString, abc
+from enum import Enum
 from typing import Any, Callable, Dict, List, Optional, Sequence, Set, Tuple
 
 from .fields import Unreadable, fields_of, read_item, stable_text, unreadable, with_text_keys
@@ -224,7 +225,8 @@ class _Plain:
             if value is None or isinstance(value, bool):
                 return value
             if isinstance(value, str):
-                return str(value)
+                # As in JSON. str() of a member is `Class.NAME`.
+                return str.__str__(value) if isinstance(value, Enum) else str(value)
             if isinstance(value, int):
                 return int(value) if -STEP_MAX <= value <= STEP_MAX else str(int(value))
             if isinstance(value, float):
