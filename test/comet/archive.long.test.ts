@@ -57,6 +57,7 @@ const CODE = `run.params({ lr: 0.1, list: [1, 2], opt: { name: 'adam' }, none: n
   run.histogram('grads', [1, 2], { step: 4 })
   run.confusion('val', ['a'], ['a'], { step: 5 })
   run.html('<b>x</b>')
+  run.asset(Buffer.from('a -> b'), { name: 'model-graph.txt' })
   run.other('k', 'v')
   run.tags(['c'])`
 
@@ -68,6 +69,7 @@ const ASSETS = {
   'pic.png': { type: 'image', sha256: digestOf('png'), step: 3, uploads: 1 },
   'grads': { type: 'histogram3d', step: 4, uploads: 1 },
   'val.json': { type: 'confusion-matrix', step: 5, uploads: 1 },
+  'model-graph.txt': { type: 'asset', sha256: digestOf('a -> b'), uploads: 1 },
   'k.pt': { type: 'asset', link: 's3://b/k.pt', uploads: 1 },
 }
 const assetsOf = ({ assets }: View): object => Object.fromEntries(assets.map((one) => [one.fileName, one]))
@@ -84,13 +86,13 @@ describe('an archive', () => {
     // The uploader deletes a file when it has sent it, so assets with equal bytes must not share one.
     const show = 'import sys, zipfile; print(zipfile.ZipFile(sys.argv[1]).read("messages.json").decode())'
     const files = String(execFileSync('python3', ['-c', show, archive])).match(/"file_path":"[^"]+"/g)!
-    expect([files.length, new Set(files).size]).toEqual([5, 5])
+    expect([files.length, new Set(files).size]).toEqual([6, 6])
     await byVendor(archive)
     const { view } = await expectWhole(server.desk, place)
     expect(view).toMatchObject({
       name: 'far away', state: 'ended', offline: true, tags: ['a', 'b', 'c'], errors: [], html: '<b>x</b>',
       parameters: { 'lr': 0.1, 'list': [1, 2], 'opt/name': 'adam', 'none': null },
-      others: { 'rankzero status': 'finished', 'k': 'v' },
+      others: { 'rankzero status': 'finished', 'k': 'v' }, notes: { graph: [{ graph: 'a -> b' }] },
     })
     expect(view.assets).toHaveLength(Object.keys(ASSETS).length)
     expect(assetsOf(view)).toMatchObject(ASSETS)

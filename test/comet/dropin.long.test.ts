@@ -80,7 +80,7 @@ while not os.path.exists(sys.argv[1]):
     expect(view).toMatchObject({
       name: 'as it was', project: 'digits', workspace: 'ws', state: 'ended', errors: [],
       parameters: { 'hp_lr': 0.1, 'hp_opt/name': 'adam', 'seed': 0, 'dataset_hash': HASH },
-      html: '<b>x</b><i>y</i>',
+      html: '<b>x</b><i>y</i>', notes: { graph: [{ graph: 'a -> b' }] },
       others: { commit: 'abc', a: 1, b: 'two', 'seed, by rank': '0: 0; 1: 1; 2: 2; 3: 3' },
     })
     expect(view.tags.sort()).toEqual(['rank 0', 'rank 1', 'rank 2', 'rank 3', 't1', 't2'])

@@ -6,7 +6,9 @@ import { contentOfAsset } from '../../record/index.ts'
 import type { AssetSink } from '../asset-writer.ts'
 import type { Outcome, StreamCounts, Writer } from '../port.ts'
 import { isFull } from './core-answer.ts'
-import { assetIdOf, idsOf, isPage, page, upload, type SentAsset } from './core-assets.ts'
+import {
+  assetIdOf, graphRequest, idsOf, isGraph, isPage, page, upload, type SentAsset,
+} from './core-assets.ts'
 import { fileOf } from './core-counts.ts'
 import { listAssets } from './core-requests.ts'
 import type { Experiment } from './experiment.ts'
@@ -64,6 +66,12 @@ export class Uploads implements AssetSink {
     }
     const id = assetIdOf(experiment.run, asset)
     if (this.known.has(id)) return { is: 'done' }
+    const graph = isGraph(asset) ? await pageOf(this.parent, contentOfAsset(asset)!) : null
+    if (typeof graph === 'string') {
+      // Sent first, since a known asset is not retried. If Comet refuses the graph, the asset still has it.
+      const { outcome } = await experiment.send(graphRequest(handle.key, graph), 'graph', signal)
+      if (outcome.is !== 'done' && outcome.is !== 'refused') return outcome
+    }
     const full = this.full.get(asset.type)
     if (full !== undefined) return { is: 'refused', message: full }
     const { outcome, got } =

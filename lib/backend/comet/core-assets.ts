@@ -27,6 +27,16 @@ export const isPage = ({ type, uri }: Asset): boolean => type === PAGE && uri ==
 export const page = (key: string, html: string): Request =>
   post('/api/rest/v2/write/experiment/html', { experimentKey: key, html, override: true })
 
+/** The asset of the drop-in's `set_model_graph()`. Comet's graph tab is filled by a separate request. */
+export const isGraph = ({ name, type, uri }: Asset): boolean =>
+  name === 'model-graph.txt' && type === 'asset' && uri === undefined
+
+export const graphRequest = (key: string, graph: string): Request =>
+  post('/api/rest/v2/write/experiment/graph', { experimentKey: key, graph })
+
+export const graphLine = (graph: string): string =>
+  `${JSON.stringify({ payload: { graph }, type: 'graph' })}\n`
+
 interface Fields {
   fileName?: string
   figName?: string

@@ -33,7 +33,7 @@ import { countsWriter, pageOf, Uploads } from './assets.ts'
 import { Batches } from './batches.ts'
 import { check } from './check.ts'
 import { extentLine, factLines, metricLine, outputLine } from './core-archive.ts'
-import { assetIdOf, assetLine, isPage, pageLine } from './core-assets.ts'
+import { assetIdOf, assetLine, graphLine, isGraph, isPage, pageLine } from './core-assets.ts'
 import { fileOf } from './core-counts.ts'
 import { rootOf, serverOfKey } from './core-names.ts'
 import { metricsBody, outputBody, type Kind, askWorkspaces } from './core-requests.ts'
@@ -218,6 +218,8 @@ function archiveOf(experiment: () => Experiment, place: BackendPlace, dir: strin
         const content = contentOfAsset(asset)
         const html = isPage(asset) ? await pageOf(dirname(dir), content!) : null
         if (typeof html === 'string') yield pageLine(html)
+        const graph = isGraph(asset) ? await pageOf(dirname(dir), content!) : null
+        if (typeof graph === 'string') yield graphLine(graph)
         // What is not here, or too much for one file, stays with the run: `sync` sends it.
         const member = html === null ? members.add(content) : null
         if (member !== null) yield assetLine(asset, assetIdOf(experiment().run, asset), member, asset.time)
