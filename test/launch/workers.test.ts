@@ -153,7 +153,9 @@ with open(os.environ["OUT"], "w") as file: file.write(str(len(terms)))`
     const exports = `export OUT='${out}' SAVES='${SAVES}' QUIET=${script.includes('|') ? '' : '1'}`
     const { workers } = await start([`${exports}; ${script}`], options)
     const pid = Number(readFileSync(`${out}.pid`, 'utf8'))
-    onTestFinished(() => void (isRunning(pid, 0) && process.kill(pid, 'SIGKILL')))
+    onTestFinished(() => {
+      if (isRunning(pid, 0)) process.kill(pid, 'SIGKILL')
+    })
     workers.terminate()
     return { workers, pid, terms: () => (existsSync(out) ? readFileSync(out, 'utf8') : null) }
   }

@@ -122,8 +122,10 @@ class RankzeroLogger(Logger):  # type: ignore[misc]
         **init: Any,
     ) -> None:
         super().__init__()
-        named = dict(project=project, name=name, config=config, key=key, tags=tags, group=group, notes=notes)
-        named.update(resume=resume, mode=mode, dir=dir)
+        named = {
+            "project": project, "name": name, "config": config, "key": key, "tags": tags, "group": group,
+            "notes": notes, "resume": resume, "mode": mode, "dir": dir,
+        }
         self._init = {**{option: value for option, value in named.items() if value is not None}, **init}
         self._root: Optional[str] = None
         """The `default_root_dir` of the last trainer."""

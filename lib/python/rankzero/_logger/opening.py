@@ -91,14 +91,10 @@ def open_worker(
     if not supervised:
         # The run's thread needs it at once. A fork during an import there would leave the child half of it.
         import_module("subprocess")
-    # The supervisor starts one itself; else local rank 0 does, the others only if it does not come to log.
-    # The agent that served our last run finds this one by itself.
-    has_parent = place.parent is not None and (identity.pool or identity.role != DEFAULT_ROLE)
-    patience = AGENT_PATIENCE_MS if identity.local_rank > 0 or place.nth > 0 or has_parent else 0
     is_wrapped = bool(env.get("RANKZERO_MEETING") or env.get("RANKZERO_RUN"))
     keeper = AgentKeeper(journal, KeeperOptions(
         cli, place.job, run if meeting == place.job else None, settings.dir, env,
-        now_ms() + (BEAT_STALE_MS if supervised else patience), say,
+        now_ms() + (BEAT_STALE_MS if supervised else _agent_patience_ms(identity, place)), say,
         identity.rank == 0 and place.parent is None and not (identity.pool or is_wrapped),
     ))
 
@@ -129,6 +125,13 @@ def open_worker(
     opened._lifecycle.start(bool(capture), capture is None and not is_separate and output.is_automatic(env))
     exit_hooks.watch(opened)
     return opened
+
+
+def _agent_patience_ms(identity: Identity, place: Where) -> int:
+    # The supervisor starts one itself; else local rank 0 does, the others only if it does not come to log.
+    # The agent that served our last run finds this one by itself.
+    has_parent = place.parent is not None and (identity.pool or identity.role != DEFAULT_ROLE)
+    return AGENT_PATIENCE_MS if identity.local_rank > 0 or place.nth > 0 or has_parent else 0
 
 
 def _release(run: WorkerRun, on_end: Callable[[], None]) -> None:
