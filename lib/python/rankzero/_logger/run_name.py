@@ -3,14 +3,12 @@
 import codecs
 from typing import TYPE_CHECKING, Any
 
-if TYPE_CHECKING:
-    from ..types import Run
-
 
 class RunName(str):
     """The name of a run. Calling it renames the run."""
 
-    _run: "Run"
+    _run: Any
+    """The `Run`, whose module imports this one."""
 
     if TYPE_CHECKING:
 
