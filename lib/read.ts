@@ -18,6 +18,7 @@ import { findRun, listRuns, noRuns, type FoundRun } from './reader/find-run.ts'
 import { findRunOnceStarted } from './reader/wait-for-run.ts'
 import { limitOf, queryEntries, type RunQuery } from './reader/core-run-query.ts'
 import { readEdits } from './query/edits.ts'
+import { loggedTable, readTable, type LoggedTable } from './reader/logged-table.ts'
 import { changeRun } from './reader/manage.ts'
 import { missingAssets } from './reader/missing-assets.ts'
 import { listEntriesSync } from './reader/run-entries.ts'
@@ -55,6 +56,7 @@ export type { MergedHistogram } from './query/counts.ts'
 export type { Finding, FindingKind, FindingLevel, Goodput, Stack, StackFrame } from './record/diagnosis.ts'
 export type { RemovedRows, RunEvent } from './query/follow/events.ts'
 export type { FollowOptions } from './reader/follow.ts'
+export type { LoggedTable, TableCell } from './reader/logged-table.ts'
 export type { RunQuery } from './reader/core-run-query.ts'
 export type { ShownStatus } from './reader/live-status.ts'
 export type { TextRecord } from './query/streams/texts.ts'
@@ -404,6 +406,19 @@ export class RunReader {
         yield { ...all, labels, matrix: matrixOf({ labels, cells }) }
       }
     })
+  }
+
+  /**
+   * Reads a logged table. Columns that hold only numbers are converted, and empty cells are null. If ranks
+   * logged different tables at the step, it returns that of the lowest rank and warns.
+   * @param name The name that it was logged with. `.csv` or `.tsv` is optional.
+   * @param step The step that it was logged at. Defaults to the newest version.
+   * @throws RankzeroError `NO_SUCH_ARTIFACT` if there is no such table, or `NOT_READABLE` if its file cannot
+   * be read.
+   */
+  table(name: string, step?: number | null): LoggedTable {
+    const warn = (message: string): void => process.emitWarning(`rankzero: ${message}`)
+    return loggedTable(readTable(this.dir, name, step ?? null, warn))
   }
 
   /**

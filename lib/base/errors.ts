@@ -22,8 +22,11 @@ export const ERRORS = {
     meaning: 'a configuration file, the central configuration or a secret that they refer to is invalid',
   },
   NO_SUCH_RUN: { exit: EXIT.noSuchRun, meaning: 'the directory contains no matching run' },
-  NO_SUCH_ARTIFACT: { exit: EXIT.noSuchRun, meaning: 'the artifact, version or alias does not exist' },
-  NOT_READABLE: { exit: EXIT.noSuchRun, meaning: 'permission to read the run or directory was denied' },
+  NO_SUCH_ARTIFACT: { exit: EXIT.noSuchRun, meaning: 'the artifact, version, alias or table does not exist' },
+  NOT_READABLE: {
+    exit: EXIT.noSuchRun,
+    meaning: 'permission to read the run or directory was denied, or the file of a table cannot be read',
+  },
   NOT_WRITABLE: {
     exit: EXIT.noSuchRun,
     meaning: 'the run cannot be written: permission was denied, or it is an incomplete copy',

@@ -54,3 +54,6 @@ export const FOLLOW_STATUS_MS = 2000
 export const FOLLOW_TURN_EVENTS = 4096
 /** Missing files that a status names; `audit` lists all. */
 export const MISSING_NAMED_MAX = 5
+
+/** `RunReader.table()` holds every cell as a string, which takes up to 20 times the size of the file. */
+export const TABLE_READ_BYTES_MAX = 128 * 1024 * 1024

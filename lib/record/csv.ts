@@ -1,7 +1,10 @@
 /** CSV as RFC 4180 has it, which no spreadsheet runs. Python writes the same (media.py). Pure. */
 
-/** What a spreadsheet takes for the beginning of a formula, also behind white space and in full width. */
-const FORMULA = /^'*\s*[=+\-@＝＋－＠]/
+/**
+ * What a spreadsheet takes for the beginning of a formula, also behind white space and in full width.
+ * The control characters are white space to Python, whose apostrophes `csvRows` must remove too.
+ */
+const FORMULA = /^'*[\s\u001C-\u001F\u0085]*[=+\-@＝＋－＠]/
 const NUMBER = /^[-+]?(Infinity|(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?)$/i
 
 /** A line of one empty cell has quotes: readers skip empty lines. */

@@ -32,6 +32,8 @@ interface Flags extends Shared, QueryFlags {
   rank?: string
   role?: string
   by?: string
+  name?: string
+  step?: string
   steps?: string
   samples?: string
   withX?: true
@@ -46,7 +48,7 @@ interface Flags extends Shared, QueryFlags {
 const ROWS_AT_ONCE = 8192
 const KINDS = [
   'rows', 'points', 'texts', ...COUNTS, 'runs', 'packed-runs', 'run-rows', 'status', 'use', 'version',
-  'assets', 'labels', 'search',
+  'assets', 'labels', 'search', 'table',
 ]
 
 /** What `rankzero.read` of Python starts: hidden, since its output is for programs (frames.ts). */
@@ -69,6 +71,8 @@ const readCommand = (): Command => withQueryOptions(command('columns'))
   .option('--rank <N>', 'Include only points or texts from rank N')
   .option('--role <NAME>', 'Include only rows, points or texts of this role')
   .option('--by <DIM>', 'With --what rows, split them by this mesh dimension')
+  .option('--name <NAME>', 'With --what table, the name of the table')
+  .option('--step <N>', 'With --what table, the step at which it was logged')
   .option('--steps <A:B>', 'Include only rows or points of steps A to B')
   .option('--samples <N>', 'Include rows or points of at most N steps per metric')
   .option('--with-x', 'Add the columns x and stepMetric to rows or points')
@@ -98,6 +102,7 @@ const readCommand = (): Command => withQueryOptions(command('columns'))
     }
     const found = await (flags.wait ? waitWhileCallerLives : findRun)(dirOf(flags), run)
     if (what === 'status') return write(await (flags.brief ? brief(found) : shown(found, metric)))
+    if (what === 'table') return writeLoggedTable(found, flags)
     const { openToRead } = await import('../../query/index.ts')
     const ledger = openToRead(found.dir)
     try {
@@ -138,6 +143,12 @@ function rankOf(what: string, text: string | undefined): number | null {
   }
   if (/^\d{1,6}$/.test(text)) return Number(text)
   throw new RankzeroError('USAGE', `--rank is '${text}'`, 'specify a single rank, for example --rank 3')
+}
+
+async function writeLoggedTable({ dir }: FoundRun, { name = '', step }: Flags): Promise<void> {
+  const { readTable } = await import('../../reader/logged-table.ts')
+  const columns = readTable(dir, name, step === undefined ? null : Number(step), say)
+  for (const column of columns) await write(jsonFrame(column))
 }
 
 async function writeRowsOfRuns(flags: Flags): Promise<void> {

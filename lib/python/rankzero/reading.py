@@ -15,6 +15,7 @@ from ._reader.display import facts_html, last_values, rows_html
 from ._reader.findings import Finding as Finding
 from ._reader.follow import events_of
 from ._reader.frames import ask_each, ask_json, ask_packed, ask_table
+from ._reader.logged_table import logged_table
 from ._reader.manage import change
 from ._reader.run_list import PackedRuns
 from ._reader.steps import step_options
@@ -238,6 +239,22 @@ class RunReader:
         """
         return [Confusion(**each) for each in ask_each(
             ["--what", "confusions", *_options(name), "--", self.dir])]
+
+    def table(self, name: str, step: Optional[int] = None) -> Table:
+        """Returns a logged table. Columns that hold only numbers are converted, and empty cells are None.
+
+        If ranks logged different tables at the step, it returns that of the lowest rank and warns.
+
+        Args:
+            name: The name that it was logged with. `.csv` or `.tsv` is optional.
+            step: The step that it was logged at. Defaults to the newest version.
+
+        Raises:
+            RankzeroError: `NO_SUCH_ARTIFACT` if there is no such table, or `NOT_READABLE` if its file cannot
+                be read.
+        """
+        options = ["--name=%s" % as_native(name), *([] if step is None else ["--step=%s" % step])]
+        return logged_table(ask_each(["--what", "table", *options, "--", self.dir]))
 
     def rename(self, name: str) -> None:
         """Changes the name of the run. Its ID stays the same, and trackers do not see the change.

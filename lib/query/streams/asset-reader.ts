@@ -6,7 +6,7 @@ import { redactDocument } from '../../record/redaction.ts'
 import { assetOf } from '../../state/metadata/run-metadata.ts'
 import { PayloadReader } from './payload-reader.ts'
 
-type LoggedAsset = Omit<StreamAsset, 'n'>
+export type LoggedAsset = Omit<StreamAsset, 'n'>
 
 /** Every asset record of a ledger, repeats included, without end. */
 function* loggedAssets(ledger: Ledger): Generator<LoggedAsset | 'busy' | 'idle', never> {
@@ -58,4 +58,14 @@ export function assetsByLastLog(ledger: Ledger): LoggedAsset[] {
     assets.set(identityOf(one), one)
   }
   return [...assets.values()].map((one) => redactDocument(one))
+}
+
+/** Every log of the wanted assets, oldest first. Equal content is repeated for each rank and step. */
+export function assetLogs(ledger: Ledger, isWanted: (asset: LoggedAsset) => boolean): LoggedAsset[] {
+  const logs: LoggedAsset[] = []
+  for (const one of loggedAssets(ledger)) {
+    if (one === 'idle') break
+    if (one !== 'busy' && isWanted(one)) logs.push(redactDocument(one))
+  }
+  return logs
 }

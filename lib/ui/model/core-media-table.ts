@@ -1,15 +1,10 @@
 /** Reads and sorts a logged CSV table. Pure. */
-import { numberOf } from '../../reader/core-filter-fields.ts'
-import { csvRows, delimiterOf } from '../../record/csv.ts'
+import { cellNumber, encodingOf, parseTable, type CsvTable } from '../../reader/core-csv-table.ts'
 import { formatValue } from './core-units.ts'
 
-export interface MediaTable {
-  head: string[]
-  rows: string[][]
+export interface MediaTable extends CsvTable {
   /** By column: whether every cell that is not empty is a number. */
   isNumeric: boolean[]
-  /** Spreadsheets separate cells with semicolons where numbers have a decimal comma. */
-  hasDecimalComma?: true
 }
 
 export interface TableOrder {
@@ -17,29 +12,12 @@ export interface TableOrder {
   isDescending: boolean
 }
 
-const cellNumber = (cell: string, hasDecimalComma = false): number | null =>
-  numberOf(hasDecimalComma ? cell.replace(',', '.') : cell)
-
 /** `isWhole`: false if `bytes` are only the start of the file, whose last line is then incomplete. */
 export function tableOf(bytes: Uint8Array, isWhole: boolean): MediaTable {
-  const encoding = { '255,254': 'utf-16le', '254,255': 'utf-16be' }[bytes.subarray(0, 2).join()] ?? 'utf-8'
-  const decoded = new TextDecoder(encoding).decode(bytes).replace(/^sep=[,;\t]\r?\n/, '')
-  const text = isWhole && /[^\r\n]/.test(decoded.slice(-1)) ? `${decoded}\n` : decoded
-  const delimiter = delimiterOf(text)
-  const isNumber = (cell: string): boolean => cellNumber(cell, delimiter === ';') !== null
-  const lines = csvRows(text, Infinity, delimiter)
-  const width = lines.reduce((most, { length }) => Math.max(most, length), 0)
-  const rows = width > 1 ? lines.filter((row) => row.length > 1 || row[0] !== '') : lines
-  const [first = []] = rows
-  // An array that is logged without `columns` has no header. pandas numbers unnamed columns from 0.
-  const isData = first.every((cell) => isNumber(cell)) && first.some((cell, at) => cell !== `${at}`)
-  if (!isData) rows.shift()
-  const head = Array.from(
-    { length: width },
-    (_, at) => (isData ? undefined : first[at]) ?? `Column ${at + 1}`,
-  )
-  const isNumeric = head.map((_, at) => rows.every((row) => !row[at] || isNumber(row[at])))
-  return { head, rows, isNumeric, ...(delimiter === ';' && { hasDecimalComma: true as const }) }
+  const table = parseTable(new TextDecoder(encodingOf(bytes)).decode(bytes), isWhole)
+  const { head, rows, hasDecimalComma } = table
+  const isNumber = (cell: string): boolean => cellNumber(cell, hasDecimalComma) !== null
+  return { ...table, isNumeric: head.map((_, at) => rows.every((row) => !row[at] || isNumber(row[at]))) }
 }
 
 /** Numbers come before text. Empty cells and NaN come last in both directions, and ties keep their order. */

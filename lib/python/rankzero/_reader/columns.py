@@ -26,6 +26,8 @@ class Column:
         self.is_bool = is_bool
         self.is_whole = name in ("step", "time")
         """Sent as f64, since they are larger than an i32."""
+        self.is_exact = False
+        """Whether list() has integers that `numbers` may round."""
         self.is_nan_null = type == "f64" and name != "value"
         """What is logged may be NaN; weights and statistics are so only where there is none."""
         self.values: List[str] = []

@@ -14,6 +14,9 @@ def to_pandas(columns: List[Column]) -> Any:
     def content(column: Column) -> Any:
         if column.type == "utf8":
             return column.list()
+        if column.is_exact:
+            dtype = "int64" if column.nulls is None else "Int64"
+            return pandas.Series(column.list(), dtype=dtype if _fits_int64(column) else object)
         if column.type == "dict":
             # The code of null, -1, takes the last one.
             return pandas.Series([*column.values, None], dtype=str).array.take(column.numbers)
@@ -34,6 +37,10 @@ def to_polars(columns: List[Column]) -> Any:
     types = {"f64": polars.Float64, "i32": polars.Int32, "dict": polars.String, "utf8": polars.String}
 
     def content(column: Column) -> Any:
+        if column.is_exact and _fits_int64(column):
+            return polars.Series(column.list(), dtype=polars.Int64)
+        if column.is_exact:
+            return polars.Series([None if one is None else str(one) for one in column.list()])
         type = polars.Int64 if column.is_whole else polars.Boolean if column.is_bool else types[column.type]
         if column.type == "dict":
             # The code of null, -1, takes the last one.
@@ -46,6 +53,10 @@ def to_polars(columns: List[Column]) -> Any:
         return numbers.set(polars.Series(numpy.frombuffer(column.nulls, "?")), None)
 
     return polars.DataFrame({column.name: content(column) for column in columns})
+
+
+def _fits_int64(column: Column) -> bool:
+    return all(one is None or -(2**63) <= one < 2**63 for one in column.list())
 
 
 def _typed(numpy: Any, column: Column) -> Any:

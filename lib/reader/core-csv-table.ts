@@ -1,0 +1,91 @@
+/** Parses the file of a logged table, for the dashboard and for `RunReader.table()`. Pure. */
+import { csvRows, delimiterOf, type Delimiter } from '../record/csv.ts'
+import { numberOf } from './core-filter-fields.ts'
+
+export interface CsvTable {
+  head: string[]
+  rows: string[][]
+  /** Spreadsheets separate cells with semicolons where numbers have a decimal comma. */
+  hasDecimalComma?: true
+}
+
+/** The cells stay text, because JSON can carry neither big integers nor NaN to Python. Null is empty. */
+export interface TypedColumn {
+  name: string
+  type: 'integer' | 'float' | 'text'
+  cells: (string | null)[]
+}
+
+export const cellNumber = (cell: string, hasDecimalComma = false): number | null =>
+  numberOf(hasDecimalComma ? cell.replace(',', '.') : cell)
+
+export const encodingOf = (bytes: Uint8Array): string =>
+  ({ '255,254': 'utf-16le', '254,255': 'utf-16be' })[bytes.subarray(0, 2).join()] ?? 'utf-8'
+
+/**
+ * @param isWhole False if `content` is only the start of the file, whose last line is then incomplete.
+ * @param known The delimiter. If omitted, it is detected.
+ */
+export function parseTable(content: string, isWhole: boolean, known?: Delimiter): CsvTable {
+  const body = content.replace(/^sep=[,;\t]\r?\n/, '')
+  const text = isWhole && /[^\r\n]/.test(body.slice(-1)) ? `${body}\n` : body
+  const delimiter = known ?? delimiterOf(text)
+  const isNumber = (cell: string): boolean => cellNumber(cell, delimiter === ';') !== null
+  const lines = csvRows(text, Infinity, delimiter)
+  const width = lines.reduce((most, { length }) => Math.max(most, length), 0)
+  const rows = width > 1 ? lines.filter((row) => row.length > 1 || row[0] !== '') : lines
+  const [first = []] = rows
+  // An array that is logged without `columns` has no header. pandas numbers unnamed columns from 0.
+  const isData = first.every((cell) => isNumber(cell)) && first.some((cell, at) => cell !== `${at}`)
+  if (!isData) rows.shift()
+  const head = Array.from(
+    { length: width },
+    (_, at) => (isData ? undefined : first[at]) ?? `Column ${at + 1}`,
+  )
+  return { head, rows, ...(delimiter === ';' && { hasDecimalComma: true as const }) }
+}
+
+/** Only what programs write for a number, so that `007`, `+4930123` and the hash `12e45` stay text. */
+const FINITE = /^-?(0|[1-9]\d*)(\.\d+)?([eE][-+]\d+)?$/
+const NOT_FINITE = /^(NaN|nan|-?(Infinity|inf))$/
+/** `-0` is a float. */
+const INTEGER = /^(0|-?[1-9]\d*)$/
+
+const isFinite = (cell: string): boolean => FINITE.test(cell) && Number.isFinite(Number(cell))
+
+/** Floats below 1e21 are stored without an exponent. Any other big integer would lose digits. */
+function isFloat(cell: string): boolean {
+  if (!isFinite(cell)) return NOT_FINITE.test(cell)
+  const value = Number(cell)
+  return !INTEGER.test(cell) || String(value) === cell || BigInt(value) === BigInt(cell)
+}
+
+function typeOf(cells: readonly (string | null)[]): TypedColumn['type'] {
+  const filled = cells.filter((cell) => cell !== null)
+  if (filled.length === 0) return 'text'
+  if (filled.every((cell) => INTEGER.test(cell) && isFinite(cell))) return 'integer'
+  return filled.every((cell) => isFloat(cell)) ? 'float' : 'text'
+}
+
+/** As in pandas, a repeated `a` becomes `a.1`, `a.2` and so on. */
+function distinctNames(head: readonly string[]): string[] {
+  const taken = new Set(head)
+  const repeats = new Map<string, number>()
+  return head.map((name) => {
+    let count = repeats.get(name) ?? 0
+    if (count > 0) while (taken.has(`${name}.${count}`)) count++
+    repeats.set(name, count + 1)
+    const distinct = count === 0 ? name : `${name}.${count}`
+    taken.add(distinct)
+    return distinct
+  })
+}
+
+export function typedColumns({ head, rows, hasDecimalComma }: CsvTable): TypedColumn[] {
+  return distinctNames(head).map((name, at) => {
+    const texts = rows.map((row) => row[at] || null)
+    const numbers = hasDecimalComma ? texts.map((cell) => cell?.replace(',', '.') ?? null) : texts
+    const type = typeOf(numbers)
+    return { name, type, cells: type === 'text' ? texts : numbers }
+  })
+}
