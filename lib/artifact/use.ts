@@ -71,6 +71,20 @@ export const describeVersion = (
   reference: referenceOf(version),
 }))
 
+/** For wandb's `logged_artifacts()`. It fetches no files. */
+export function versionsOfRun(parent: string, run: string): Omit<Described, 'entries'>[] {
+  sourceOf(parent).registry()
+  if (!statSync(join(storeOf(parent), REGISTRY_FILE), { throwIfNoEntry: false })) return []
+  const registry = openRegistry(parent)
+  try {
+    return registry.list({ run }).map((version) => ({
+      ...version, numbers: registry.numbersOf(version), reference: referenceOf(version),
+    }))
+  } finally {
+    registry.close()
+  }
+}
+
 function withVersion<T>(
   wanted: Wanted, { holder, journal, isRemote }: Caller, work: (registry: Registry, version: Version) => T,
 ): T {

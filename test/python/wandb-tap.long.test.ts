@@ -50,6 +50,8 @@ function testsOf(age: Age): void {
     expect(status).toMatchObject({ status: 'finished', project: 'tap', name: 'renamed', tags: ['a'] })
     expect(status.params.map(({ key }) => key).toSorted()).toEqual(['batch', 'lr'])
     expect(place.assets()).toEqual(expect.arrayContaining(['notes.txt', 'table.csv']))
+    expect(seen['api_run']).toEqual(['job7', 'job7'])
+    expect(seen['api_error']).toContain('Could not find run')
   })
 
   it('records what forked and spawned children log', () => {
@@ -60,7 +62,7 @@ function testsOf(age: Age): void {
   it('warns once about each call that needs a server, and about nothing else', () => {
     expect(seen['api']).toEqual([[], []])
     const warnings = stderr.split('\n').filter((line) => /shown once|^wandb:/.test(line))
-    const calls = ['link_artifact()', 'Api()', 'mark_preempting()']
+    const calls = ['link_artifact()', 'project b', 'mark_preempting()']
     expect(warnings).toEqual(calls.map((call) => expect.stringContaining(call)))
   })
 }

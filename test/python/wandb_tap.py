@@ -59,6 +59,11 @@ def train():
     seen["version"] = run.log_artifact(artifact).wait().version
     run.link_artifact(artifact, "registry/models")
     seen["api"] = [list(wandb.Api().runs("a/b")) for _ in range(2)]
+    seen["api_run"] = [one.id for one in (wandb.Api().run(run.path), *wandb.Api().runs("tap"))]
+    try:
+        wandb.Api().run("a/tap/absent")
+    except wandb.errors.CommError as error:
+        seen["api_error"] = str(error)
     run.mark_preempting()
     for method in ("fork", "spawn"):
         child = multiprocessing.get_context(method).Process(target=in_child, args=(run, method))

@@ -37,6 +37,7 @@ interface Flags extends Shared, QueryFlags {
   steps?: string
   samples?: string
   withX?: true
+  column?: string[]
   project?: string
   of?: string[]
   agent?: string
@@ -48,7 +49,7 @@ interface Flags extends Shared, QueryFlags {
 const ROWS_AT_ONCE = 8192
 const KINDS = [
   'rows', 'points', 'texts', ...COUNTS, 'runs', 'packed-runs', 'run-rows', 'status', 'use', 'version',
-  'assets', 'labels', 'search', 'table',
+  'assets', 'labels', 'search', 'table', 'versions',
 ]
 
 /** What `rankzero.read` of Python starts: hidden, since its output is for programs (frames.ts). */
@@ -76,6 +77,7 @@ const readCommand = (): Command => withQueryOptions(command('columns'))
   .option('--steps <A:B>', 'Include only rows or points of steps A to B')
   .option('--samples <N>', 'Include rows or points of at most N steps per metric')
   .option('--with-x', 'Add the columns x and stepMetric to rows or points')
+  .option('--column <NAME>', 'Include only this column of rows or points; repeatable', repeated)
   .option('--of <RUN>', 'With --what run-rows, a run directory; repeatable', repeated)
   .option('--project <P>', 'With --what use, the project of the calling run')
   .option('--agent <ID>', 'With --what search, who takes the trial')
@@ -102,6 +104,7 @@ const readCommand = (): Command => withQueryOptions(command('columns'))
     }
     const found = await (flags.wait ? waitWhileCallerLives : findRun)(dirOf(flags), run)
     if (what === 'status') return write(await (flags.brief ? brief(found) : shown(found, metric)))
+    if (what === 'versions') return writeVersions(found)
     if (what === 'table') return writeLoggedTable(found, flags)
     const { openToRead } = await import('../../query/index.ts')
     const ledger = openToRead(found.dir)
@@ -119,7 +122,7 @@ const readCommand = (): Command => withQueryOptions(command('columns'))
         return
       }
       const tables = await tablesFrom(ledger, what, metric, rank, flags)
-      for (const table of tables) await write(tableFrame(table))
+      for (const table of tables) await write(tableFrame(withColumns(table, flags.column)))
     } finally {
       ledger.close()
     }
@@ -143,6 +146,14 @@ function rankOf(what: string, text: string | undefined): number | null {
   }
   if (/^\d{1,6}$/.test(text)) return Number(text)
   throw new RankzeroError('USAGE', `--rank is '${text}'`, 'specify a single rank, for example --rank 3')
+}
+
+const withColumns = (table: Table, names?: readonly string[]): Table =>
+  ({ ...table, columns: table.columns.filter(({ name }) => names?.includes(name) ?? true) })
+
+async function writeVersions(found: FoundRun): Promise<void> {
+  const { versionsOfRun } = await import('../../artifact/use.ts')
+  await write(jsonFrame(versionsOfRun(parentOf(found), found.run)))
 }
 
 async function writeLoggedTable({ dir }: FoundRun, { name = '', step }: Flags): Promise<void> {

@@ -350,10 +350,16 @@ def require(*_: Any, **__: Any) -> None:
 
 def __getattr__(name: str) -> Any:
     """Methods of the active run, such as `watch` and `save`. Without a run, they do nothing."""
-    if name == "integration":
+    if name in ("Api", "PublicApi"):
+        from ._compat.wandb.api import Api  # Lazy, for a fast start-up.
+
+        return Api
+    if name == "CommError":
+        return Error
+    if name in ("apis", "integration"):
         from ._compat.wandb.submodules import submodule
 
-        return submodule("wandb.integration", sys.modules[__name__])
+        return submodule("wandb." + name, sys.modules[__name__])
     if name.startswith("_") or not hasattr(Run, name):
         return missing("wandb", name)
     return (lambda *_, **__: None) if run is None else getattr(run, name)

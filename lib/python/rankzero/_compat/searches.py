@@ -9,6 +9,7 @@ import json
 import os
 import re
 from contextlib import suppress
+from glob import escape, glob
 from itertools import count as counter
 from itertools import islice
 from random import Random
@@ -65,11 +66,19 @@ class Search(NamedTuple):
 
     def numbered(self) -> Iterator[Tuple[int, Trial]]:
         """Like `untaken`, with the number of each trial in the search."""
+        return _untaken(self.key, self._trials())
+
+    def is_exhausted(self, runs: int) -> bool:
+        """Whether every trial was taken. In a bucket, the number of `runs` stands for the taken trials."""
+        taken = len(glob(os.path.join(escape(self.folder), "trial-*"))) or runs
+        return next(islice(self._trials(), taken, None), None) is None
+
+    def _trials(self) -> Iterator[Trial]:
         config, parameters = self.config, _parameters_of(self.config)
         draws = (search_space.draw(parameters, Random("%s %d" % (self.seed, nth))) for nth in counter())
         trials = search_space.grid(parameters) if config.get("method") == "grid" else draws
         capped = islice(_distinct(trials) if config.get("distinct") else trials, config.get("run_cap"))
-        return _untaken(self.key, (dict(one) for one in capped for _ in range(config.get("repeats", 1))))
+        return (dict(one) for one in capped for _ in range(config.get("repeats", 1)))
 
 
 def create(config: Mapping[str, Any], seed: Any = None) -> str:

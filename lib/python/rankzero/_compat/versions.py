@@ -165,7 +165,9 @@ class Version:
     @property
     def entries(self) -> Dict[str, Dict[str, Any]]:
         if self._entries is None:
-            self._entries = {entry["path"]: entry for entry in self.facts["entries"]}
+            # A list of versions has no entries, and fetches no files from a bucket.
+            facts = self.facts if "entries" in self.facts else _describe(self.run, self.id)
+            self._entries = {entry["path"]: entry for entry in facts["entries"]}
         return self._entries
 
     def stored_path(self, entry: Mapping[str, Any]) -> str:
@@ -250,6 +252,13 @@ def find(run: Run, project: Optional[str], name: str, which: Any) -> Version:
     if not 0 <= which < len(numbers):
         raise LookupError("%s has only %d versions: see `rankzero artifacts list`" % (name, len(numbers)))
     return Version(run, facts=_describe(run, "%s:%d" % (full, numbers[which])))
+
+
+def logged_by(run: Run, run_dir: str) -> List[Version]:
+    """The versions of the run in `run_dir`, for the caller's `run`. Raises RankzeroError."""
+    from .._reader.frames import ask_json  # Lazy, for a fast start-up.
+
+    return [Version(run, facts=facts) for facts in ask_json(["--what", "versions", "--", run_dir])]
 
 
 def split(reference: str) -> Tuple[List[str], str]:

@@ -155,7 +155,14 @@ they are. A non-scalar loss, a tensor subclass and a device without streams are 
   timestamps. Unless the experiment is running in this process, it joins the local run in the
   [role](../guide/roles.md) `api`, from one process at a time. A metric that the training has too becomes
   `NAME/role/api`, and the training's parameters take precedence. `rankzero run` still creates its own run.
-- **`API`** finds a local run with `get_experiment_by_key()`, `get_experiment()` or `get()`.
+- **`API`** has `get`, `get_experiment(s)`, `get_experiment_by_key`, `get_experiment_by_id` and
+  `download_experiment_asset` for local runs, and ignores the workspace. An unknown experiment only warns,
+  and calls on it do nothing. Lists omit archived runs, and the job's own run
+  [until it is opened](drop-ins.md#the-reading-api).
+- **Reading** works with `get_parameters_summary`, `get_metrics`, `get_metrics_summary`, `get_asset_list` and
+  `get_asset`, which raise `CometException` if the run cannot be read. Metrics are merged across ranks, and
+  include `epoch`. A parameter has only its last value, and nested names are joined with `|`. Models are
+  [artifact versions](../guide/artifacts.md), not assets.
 - **`get_config().save()`** writes `.comet.config` without the API key and other credentials.
 - **`get_experiment_key()`** of a dict is Comet's. If only a run with the key of an earlier rankzero release
   exists, it returns that key.

@@ -102,11 +102,11 @@ def use_artifact(run: Run, artifact_or_name: Any, type: Optional[str] = None, al
         try:
             run.use(artifact._rankzero.id)
         except RankzeroError as error:
-            raise _comm_error(str(error)) from error
+            raise comm_error(str(error)) from error
     return artifact
 
 
-def _comm_error(why: str) -> Any:
+def comm_error(why: str) -> Any:
     return getattr(sys.modules.get("wandb.errors") if _real_class else None, "CommError", Error)(why)
 
 
@@ -117,17 +117,21 @@ def find_artifact(run: Run, reference: str, type: Optional[str] = None) -> Any:
     try:
         version = versions.find(run, path[-2] if len(path) > 1 else None, path[-1], position)
     except RankzeroError as error:
-        raise _comm_error(str(error)) from error
+        raise comm_error(str(error)) from error
     except LookupError as error:
         why = "artifact %r is not in the local store, and W&B is not contacted: %s" % (reference, error)
-        raise _comm_error(why) from None
+        raise comm_error(why) from None
+    if type is not None and type != version.facts["type"]:
+        raise ValueError("%s has the type %r, not %r" % (reference, version.facts["type"], type))
+    return artifact_of(version, path[-1])
+
+
+def artifact_of(version: versions.Version, name: str) -> Any:
     facts = version.facts
-    if type is not None and type != facts["type"]:
-        raise ValueError("%s has the type %r, not %r" % (reference, facts["type"], type))
     # The real constructor rejects some names and types that run.artifact() allows.
     artifact = (_real_class or Artifact)("artifact", "unspecified")
     artifact.description = facts["metadata"].get("wandb.description")
-    artifact._name, artifact.metadata = path[-1], own_metadata(facts)
+    artifact._name, artifact.metadata = name, own_metadata(facts)
     setattr(artifact, "_type" if _real_class else "type", facts["type"])
     bind(artifact, version)
     return artifact

@@ -33,7 +33,7 @@ def restore(run: Optional[Run], name: Any, run_path: Any, replace: bool, root: A
                 return None
             settle(run)
             wait_until_readable()
-            _copy(_stored(_run_dir(run, run_path), os.path.normpath(name)), path)
+            copy(stored_path(_run_dir(run, run_path), os.path.normpath(name)), path)
         return open(path)
     except (LookupError, OSError, RankzeroError, TypeError, ValueError) as error:
         say_once("wandb", "restore(%r)" % (name,), "it returns None: %s" % error)
@@ -65,7 +65,7 @@ def _run_dir(run: Optional[Run], run_path: Any) -> str:
     return found.dir
 
 
-def _stored(run_dir: str, name: str) -> str:
+def stored_path(run_dir: str, name: str) -> str:
     found = ask_json(["--what", "assets", "--", run_dir])
     for asset in reversed(found["assets"]):
         if name == asset["name"]:
@@ -76,7 +76,7 @@ def _stored(run_dir: str, name: str) -> str:
     raise LookupError("%s has no such file. Store it with wandb.save()" % run_dir)
 
 
-def _copy(source: str, path: str) -> None:
+def copy(source: str, path: str) -> None:
     """Other ranks may be reading `path`."""
     os.makedirs(os.path.dirname(path), exist_ok=True)
     draft = "%s.%s" % (path, os.urandom(4).hex())

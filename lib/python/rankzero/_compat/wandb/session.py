@@ -5,6 +5,7 @@ import json
 import os
 import sys
 import threading
+import time
 from contextlib import suppress
 from functools import partial
 from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Tuple
@@ -49,6 +50,8 @@ class Session:
         described: The project, name, notes, group and tags, from arguments or the environment.
         starting_step: The step of the first row.
         sweep_id: The local sweep that this run is a trial of, or None.
+        job_type: The `job_type` of `wandb.init()`, or None.
+        opened_at: When it was opened, in Unix seconds.
         before_finish: Functions to call once before the run ends, also at process exit.
     """
 
@@ -60,6 +63,8 @@ class Session:
         self._turn = Turn()
         self._has_logged = False
         self.sweep_id = trial.sweep_id if trial else None
+        self.job_type: Optional[str] = None
+        self.opened_at = time.time()
         self.before_finish: List[Callable[[], None]] = []
         self.starting_step = run._first_step
         if target.rewind_to is not None:
@@ -126,6 +131,7 @@ class Session:
                 target = target._replace(id=sweeps.trial.run_id) if any(turn) else target
         session = cls(run, target, described, setting_of("mode", options, settings, os.environ) == "shared")
         session._turn = turn
+        session._store_labels(setting_of("job_type", options, settings, os.environ))
         if run.resumed:
             session._restore()
         elif run._parent_dir is not None:
@@ -200,6 +206,14 @@ class Session:
         if self.run.resumed and self._store.inherited is None:
             self._store.forget_aggregates()
             self._store.inherited = self._inherited_values
+
+    def _store_labels(self, job_type: Any) -> None:
+        """`wandb.Api` reads them. Unless the script has set a group, the group is the sweep."""
+        if job_type:
+            self.job_type = str(job_type)
+            self.run.other("job_type", self.job_type)
+        if self.sweep_id not in (None, self.described["group"]):
+            self.run.other("sweep_id", self.sweep_id)
 
     def _log_in_trial(self, data: Mapping[str, Any], step: Any = None, commit: Optional[bool] = None) -> None:
         if self._trial and not self._has_logged:

@@ -16,6 +16,7 @@ from .names import Error, errors, telemetry, util
 
 SOME: Dict[str, Any] = {"errors": errors, "telemetry": telemetry, "util": util}
 """Modules with contents of their own; whoever imports one puts it into the place of ours."""
+API_MODULES = ("wandb.apis.public", "wandb.apis.public.api")
 
 
 def fill(module: ModuleType, wandb: ModuleType) -> None:
@@ -28,11 +29,13 @@ def fill(module: ModuleType, wandb: ModuleType) -> None:
             raise AttributeError(name)
         if name == "telemetry":
             return telemetry
-        if last == "integration" and name in FRAMEWORKS:
+        if (last == "integration" and name in FRAMEWORKS) or "%s.%s" % (path, name) in API_MODULES:
             return submodule("%s.%s" % (path, name), wandb)
         callback = fallback_callback(framework_of(path), name)
         if callback is not None:
             return callback
+        if name in ("Api", "PublicApi") and path.startswith("wandb.apis") and "internal" not in path:
+            return wandb.Api
         source = SOME.get(last, wandb)
         if hasattr(type(source), name) or name in vars(source):
             return getattr(source, name)

@@ -150,7 +150,12 @@ def _mark_preempting(_: Any) -> None:
 
 
 def _replace_api(module: Any) -> None:
-    module.Api.__new__ = staticmethod(lambda *_, **__: _unavailable("Api()"))
+    def create(_: type, *args: Any, **kwargs: Any) -> Any:
+        from ..api import Api  # Lazy, for a fast start-up.
+
+        return Api(*args, **kwargs)
+
+    module.Api.__new__ = staticmethod(create)
 
 
 def _unavailable(what: str) -> Missing:

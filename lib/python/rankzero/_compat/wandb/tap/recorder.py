@@ -39,6 +39,7 @@ def options_of(settings: Any, *given: Any) -> Dict[str, Any]:
         "name": settings.run_name,
         "notes": settings.run_notes,
         "group": settings.run_group,
+        "job_type": settings.run_job_type,
         "tags": settings.run_tags,
         "dir": settings.root_dir,
         "mode": settings.mode,

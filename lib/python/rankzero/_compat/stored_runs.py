@@ -1,0 +1,191 @@
+"""The stored runs, as the reading APIs of the wandb and Comet drop-ins see them."""
+
+import os
+import time
+from contextlib import suppress
+from functools import cached_property
+from itertools import compress, count
+from operator import not_
+from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Tuple, Union
+
+from .._base import active_run
+from .._base.process import read_facts
+from .._base.texts import as_native
+from .._logger.settling import settle
+from .._rank.detect import DEFAULT_ROLE, identify
+from .._rank.supervisor_env import with_supervisor_above
+from .._reader.frames import ask_json, ask_table
+from .._reader.steps import step_options
+from .._reader.table import Table
+from ..errors import RankzeroError
+from ..reading import RunReader, list_runs
+from .shims import say_once
+from .staging import runs_directory
+
+Json = Dict[str, Any]
+Steps = Optional[Tuple[Optional[int], Optional[int]]]
+
+EXACT_MAX = 2**53
+NAMES_MAX = 200
+
+
+class Series(NamedTuple):
+    steps: List[int]
+    values: List[Any]
+
+    def by_step(self) -> Dict[int, Any]:
+        return dict(zip(self.steps, self.values))
+
+
+def as_logged(value: Any) -> Union[int, float]:
+    """Metrics are stored as floats, but scripts use a logged integer as an index or a count."""
+    number = float(value)
+    return int(number) if number.is_integer() and abs(number) < EXACT_MAX else number
+
+
+class Listing:
+    """The runs at one moment, oldest first. Raises RankzeroError if the store cannot be read."""
+
+    def __init__(self, tracker: str) -> None:
+        run = active_run.get()
+        settle(run)
+        self._dir: Optional[str] = getattr(run, "_dir", None)
+        self.runs: List[StoredRun] = []
+        try:
+            readers = list_runs(self._dir)
+        except RankzeroError as error:
+            if error.code != "NO_SUCH_RUN":
+                raise
+            return _check_readable(runs_directory(run))
+        facts = read_facts()
+        wrapper_run = with_supervisor_above(os.environ, facts).get("RANKZERO_RUN")
+        opened = None if run is None else run._known_id()
+        for reader, listed in zip(readers, readers._summaries):
+            stored = StoredRun(self, reader, listed)
+            if listed["state"] == "unreadable":
+                why = "it cannot be read, so it is not listed: %s" % listed.get("why")
+                say_once(tracker, "run " + reader.id, why)
+            elif reader.id != wrapper_run or reader.id == opened or _was_used(stored):
+                self.runs.append(stored)
+
+    @cached_property
+    def labels(self) -> Dict[str, Json]:
+        """By run directory."""
+        below = [] if self._dir is None else ["--dir", self._dir]
+        return {one["dir"]: one for one in ask_json(["--what", "labels", *below])}
+
+
+def _check_readable(directory: str) -> None:
+    try:
+        with suppress(FileNotFoundError):
+            os.listdir(directory)
+    except OSError as error:
+        why = "the runs in %s cannot be listed: %s" % (directory, error.strerror)
+        raise RankzeroError("NOT_READABLE", why, "Check RANKZERO_DIR.") from None
+
+
+def _was_used(stored: "StoredRun") -> bool:
+    """Whether the run of `rankzero run` is older than this launch.
+
+    What the other ranks of the launch have done to it must not count, or the ranks would list different runs.
+    """
+    facts = read_facts()
+    me = (DEFAULT_ROLE, identify(os.environ, facts).rank)
+    if any((one.get("role", DEFAULT_ROLE), one["rank"]) == me for one in stored.reader.status["members"]):
+        return True
+    if not stored.listed["metrics"] or not hasattr(time, "CLOCK_BOOTTIME"):
+        return False
+    age_s = time.clock_gettime(time.CLOCK_BOOTTIME) - facts.proc_start / os.sysconf("SC_CLK_TCK")
+    return any(at / 1000 < time.time() - age_s for at in stored.reader.points(samples=2)["time"])
+
+
+class StoredRun:
+    """One run of a listing.
+
+    Attributes:
+        reader: Reads its current data.
+        listed: What `rankzero runs --json` printed for it.
+    """
+
+    def __init__(self, listing: Listing, reader: RunReader, listed: Json) -> None:
+        self._listing = listing
+        self.reader = reader
+        self.listed = listed
+
+    @property
+    def key(self) -> str:
+        return str(self._labels.get("key") or self.reader.id)
+
+    @property
+    def aliases(self) -> List[str]:
+        return list(self._labels.get("aliases", ()))
+
+    @property
+    def _labels(self) -> Json:
+        return self._listing.labels.get(self.listed["dir"], {})
+
+    def metrics(self) -> Dict[str, Json]:
+        """The current status of each metric, by the name that `RunReader.summary` gives it."""
+        found: Dict[str, Json] = {}
+        for one in self.reader.status["metrics"]:
+            name = one["metric"]
+            if not name.startswith("sys/"):
+                found["%s/role/%s" % (name, one.get("role")) if name in found else name] = one
+        return found
+
+    def values(self, metrics: Dict[str, Json], steps: Steps = None) -> Dict[str, Series]:
+        """The merged values of some `metrics()`. Series with equal steps share one list of them."""
+        found = {name: Series([], []) for name in metrics}
+        shared: Dict[bytes, List[int]] = {}
+        table = self._table("rows", metrics, steps, "value")
+        for name, part in _series(table, metrics):
+            at = table.buffer("step")[part]
+            values: List[Any] = table.buffer("value")[part].tolist()
+            if bytes(at) not in shared:
+                shared[bytes(at)] = list(map(int, at))
+            for row in list(compress(count(), map(float.is_integer, values))):
+                if abs(values[row]) < EXACT_MAX:
+                    values[row] = int(values[row])
+            found[name] = Series(shared[bytes(at)], values)
+        return found
+
+    def times(self, metrics: Dict[str, Json], steps: Steps = None) -> Dict[str, Dict[int, int]]:
+        """When some `metrics()` were logged, in Unix milliseconds, by name and step."""
+        found: Dict[str, Dict[int, int]] = {name: {} for name in metrics}
+        table = self._table("points", metrics, steps, "time", "superseded")
+        for name, part in _series(table, metrics):
+            is_current = map(not_, table["superseded"][part])
+            found[name].update(compress(zip(table["step"][part], table["time"][part]), is_current))
+        return found
+
+    def _table(self, what: str, metrics: Dict[str, Json], steps: Steps, *more: str) -> Table:
+        if not metrics:
+            return Table([], 0)
+        # Many names may not fit on a command line, and reading all metrics needs none.
+        names = {one["metric"] for one in metrics.values()} if len(metrics) <= NAMES_MAX else ()
+        options = ["--metric=%s" % as_native(name) for name in names]
+        options += ["--column=%s" % name for name in ("metric", "role", "step", *more)]
+        return ask_table(["--what", what, *options, *step_options(steps, None), "--", self.reader.dir])
+
+    def assets(self) -> Tuple[List[Json], str]:
+        """The assets, oldest first, and the directory of their contents."""
+        found = ask_json(["--what", "assets", "--", self.reader.dir])
+        return found["assets"], found["store"]
+
+
+def _series(table: Table, metrics: Dict[str, Json]) -> Iterator[Tuple[str, slice]]:
+    """The rows of each metric, in a table that is sorted by metric and role."""
+    names = {(one["metric"], one.get("role", DEFAULT_ROLE)): name for name, one in metrics.items()}
+    start = 0
+    while start < len(table):
+        # A binary search on the codes, since a pass over all rows would take longer than reading them.
+        metric, role = (table._columns[name].numbers for name in ("metric", "role"))
+        last, end = start, len(table)
+        while end - last > 1:
+            middle = (last + end) // 2
+            is_same = (metric[middle], role[middle]) == (metric[start], role[start])
+            last, end = (middle, end) if is_same else (last, middle)
+        series = (table[start]["metric"], table[start]["role"])
+        if series in names:
+            yield names[series], slice(start, end)
+        start = end

@@ -1,0 +1,66 @@
+"""wandb's history: one row per step, joined from the series of a stored run."""
+
+from itertools import repeat
+from typing import Dict, List, Optional, Sequence
+
+from ...stored_runs import Json, Series, Steps, StoredRun
+
+TIMES = ("_runtime", "_timestamp")
+
+
+def rows_of(run: StoredRun, keys: Optional[Sequence[str]], steps: Steps = None) -> List[Json]:
+    """The rows that have all `keys`, with only those and `_step`. Without keys, all rows whole."""
+    metrics = run.metrics()
+    names = [key for key in keys or metrics if key != "_step" and key not in TIMES]
+    if any(name not in metrics for name in names):
+        return []
+    read = {name: metrics[name] for name in names or metrics}
+    series = run.values(read, steps)
+    every = sorted(set().union(*{id(one.steps): one.steps for one in series.values()}.values()))
+    if not keys or any(key in TIMES for key in keys):
+        series.update(_times(run, read, series, every, steps))
+    if not keys:
+        return _joined(every, series)
+    wanted = {key: series[key] for key in keys if key != "_step"}
+    return [row for row in _joined(every, wanted) if len(row) > len(wanted)]
+
+
+def _joined(every: List[int], series: Dict[str, Series]) -> List[Json]:
+    """Most series have a value at every step, and those are joined without a loop in Python."""
+    dense = {name: one.values for name, one in series.items() if len(one.steps) == len(every)}
+    rows = list(map(dict, map(zip, repeat(("_step", *dense)), zip(every, *dense.values()))))
+    by_step = dict(zip(every, rows)) if len(dense) < len(series) else {}
+    for name, one in series.items():
+        if name not in dense:
+            for step, value in zip(*one):
+                by_step[step][name] = value
+    return rows
+
+
+def _times(
+    run: StoredRun, metrics: Dict[str, Json], series: Dict[str, Series], every: List[int], steps: Steps
+) -> Dict[str, Series]:
+    """Only points have a time, and there is one per rank. A few metrics usually cover all steps."""
+    left, covering = set(every), {}
+    for name in sorted(series, key=lambda name: -len(series[name].steps)):
+        if left and not left.isdisjoint(series[name].steps):
+            left.difference_update(series[name].steps)
+            covering[name] = metrics[name]
+    found: Dict[int, int] = {}
+    for times in run.times(covering, steps).values():
+        found.update(times)
+    timed = list(filter(found.__contains__, every))
+    at, start = list(map(found.__getitem__, timed)), run.listed["startedAt"] or 0
+    return {
+        "_runtime": Series(timed, [(ms - start) / 1000 if ms > start else 0.0 for ms in at]),
+        "_timestamp": Series(timed, [ms / 1000 for ms in at]),
+    }
+
+
+def sampled(rows: List[Json], samples: int) -> List[Json]:
+    """Evenly spread, with the first and the last row."""
+    if len(rows) <= samples:
+        return rows
+    if samples < 2:
+        return rows[-1:] if samples == 1 else []
+    return [rows[at * (len(rows) - 1) // (samples - 1)] for at in range(samples)]

@@ -1,0 +1,70 @@
+"""The summary of a stored run, in wandb's form."""
+
+import os
+import re
+from typing import Any, Dict, List
+
+from ...shims import missing
+from ...stored_runs import Json, StoredRun, as_logged
+from ..metrics import SUMMARIES
+
+MEDIA = ("image", "audio", "video", "html", "table")
+
+
+class Summary(Dict[str, Any]):
+    """A dict with attribute access, also to nested values."""
+
+    @property
+    def _json_dict(self) -> Json:
+        return dict(self)
+
+    def __getitem__(self, key: str) -> Any:
+        value = super().__getitem__(key)
+        return Summary(value) if isinstance(value, dict) else value
+
+    def __getattr__(self, name: str) -> Any:
+        if name not in self:
+            raise AttributeError("the summary has no key '%s'" % name)
+        return self[name]
+
+    def update(self, *_: Any, **__: Any) -> None:
+        """In wandb, this writes to the server."""
+        missing("wandb", "Api run.summary.update")
+
+
+def summary_of(run: StoredRun) -> Summary:
+    status, metrics = run.reader.status, run.metrics()
+    values = _media(status.get("assets", {}).get("newest", ()))
+    values.update(
+        (name, as_logged(one["value"])) for name, one in metrics.items() if one["value"] is not None
+    )
+    aggregates: Dict[str, Json] = {}
+    for entry in status.get("summary", ()):
+        name, _, kind = entry["key"].rpartition(".")
+        if name in metrics and kind in SUMMARIES:
+            aggregates.setdefault(name, {})[kind] = entry["value"]
+        elif entry["value"] is not None:  # A deleted key is stored as null.
+            values[entry["key"]] = entry["value"]
+    values.update(aggregates)
+    if metrics:
+        values.setdefault("_step", last_step(run))
+    started, duration = run.listed["startedAt"], run.listed["durationMs"]
+    if started is not None and duration is not None:
+        values.setdefault("_runtime", duration / 1000)
+        values.setdefault("_timestamp", (run.listed["endedAt"] or started + duration) / 1000)
+    return Summary(values)
+
+
+def last_step(run: StoredRun) -> int:
+    return max((int(one["step"]) for one in run.metrics().values()), default=-1)
+
+
+def _media(assets: List[Json]) -> Json:
+    """The keys under which media was logged. An item of a list is `key/0`, and a cell `table/0/column`."""
+    kinds = {os.path.splitext(one["name"])[0]: one["type"] for one in assets if one["type"] in MEDIA}
+    keys: Json = {}
+    for name, kind in kinds.items():
+        cell = re.fullmatch(r"(.+)/\d+/[^/]+", name)
+        if cell is None or kinds.get(cell[1]) != "table":
+            keys[re.sub(r"/\d+$", "", name)] = {"_type": kind + "-file"}
+    return keys
