@@ -14,6 +14,7 @@ import { format, judge, ratioOf } from './figures.js'
 import { guard as dropIn } from './growth/drop-in.js'
 import { guard as names } from './growth/names.js'
 import { guard as ranks } from './growth/ranks.js'
+import { guard as reading } from './growth/reading.js'
 import { guard as restarts } from './growth/restarts.js'
 import { guard as runs } from './growth/runs.js'
 import { benchPath, remove, runJson } from './kit.js'
@@ -39,7 +40,9 @@ const HELD = [
   { measure: 'last log() to all gone', peer: 'rankzero', of: 'jsonl', slack: 1.8 },
   { measure: 'disk', peer: 'rankzero', of: 'jsonl', slack: 1.03 },
 ].map((held) => ({ trial: 'tree', ...held }))
-const GROWTH = { 'run of 40,000 steps': measureGrowth, restarts, names, runs, ranks, 'drop-in': dropIn }
+const GROWTH = {
+  'run of 40,000 steps': measureGrowth, restarts, names, runs, ranks, 'drop-in': dropIn, reading,
+}
 
 const nameOf = ({ measure, peer, of }) => `${measure}: ${peer} / ${of}`
 

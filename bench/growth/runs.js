@@ -48,7 +48,7 @@ async function realRun(space, names, ranks) {
 }
 
 /** Copies of a real run, each with its own name, hyperparameters and loss. They share its ledger. */
-async function directoryOf(space, { runs, names }) {
+export async function directoryOf(space, { runs, names }) {
   const parent = await realRun(space, names, names > 1000 ? 1 : 8)
   const source = join(
     parent,
