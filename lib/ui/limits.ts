@@ -2,10 +2,6 @@
 
 /** First port of `rankzero ui`, and how many after it are tried when it is taken. */
 export const [UI_PORT, UI_PORTS_TRIED] = [6006, 50] as const
-/** Buckets of a zoomed chart, including the earlier rows that the strongest smoothing needs (3 MB). */
-export const SERIES_BUCKETS_MAX = 16_384
-/** Smoothing applies per row up to this many visible rows: 20 to 40 for each point of a chart. */
-export const SMOOTHED_ROWS_MAX = 16_384
 /** Ledger entries and batch bytes replayed between two chart updates: more than a live run's tail. */
 export const REPLAY_SLICE = { entries: 24_576, bytes: 16 * 2 ** 20 } as const
 /** Metrics whose charts are filled during the replay of a run without derived files. */
@@ -62,8 +58,8 @@ export const HEATMAPS_OFFERED_MAX = 3
 export const PATTERNS_MAX = 12
 /** Metrics and columns of a heatmap. The server keeps about 20 kB per metric while it is on screen. */
 export const [HEATMAP_METRICS_MAX, HEATMAP_COLUMNS_MAX] = [5000, 128] as const
-/** Smoothing is weaker for a metric that skips steps and has fewer rows than this. */
-export const SMOOTHED_ROWS_MIN = 200
+/** The smoothing factor applies once per this fraction of the visible x range: about a pixel. */
+export const SMOOTHING_INTERVALS = 500
 /** Importance needs two levels of two runs. More bins of a number would fit noise rather than its effect. */
 export const [IMPORTANCE_RUNS_MIN, IMPORTANCE_BINS_MAX] = [4, 8] as const
 /** Hyperparameters in parallel coordinates. More axes leave no room for labels in a window of 1000 px. */

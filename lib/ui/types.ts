@@ -142,8 +142,6 @@ export interface SeriesAsked {
   to: number
   /** Buckets of one metric. */
   most: number
-  /** The factor of an exponential moving average, 0 to 1. See `factorPerRow`. */
-  smoothing: number
   /** Null: merged over ranks. */
   rank: number | null
 }

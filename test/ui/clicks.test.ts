@@ -28,7 +28,7 @@ function columnsOf(rows: readonly number[][], every = 1): Columns {
 function click(all: Columns, step: number, value: number): Promise<Steps | null> {
   const { length } = all.step
   const cut = ([from, to]: Steps, most: number): Columns =>
-    cutOf({ columns: all, length, width: 1 }, from, to, most, 0).columns
+    cutOf({ columns: all, length, width: 1 }, from, to, most).columns
   const drawn = cut([0, Infinity], WIDTH)
   const band = drawn.max.some((one, at) => one > drawn.min[at]!) ? { low: drawn.min, high: drawn.max } : null
   const shape = { xs: drawn.step, ys: drawn.value, raw: null, band }

@@ -28,7 +28,7 @@ describe('a chart', () => {
     fc.assert(fc.property(...sizes, (length, place, most) => {
       const spike = place % length
       const served = grow(new Chart(1024), 0, length, () => 1, spike).cut(ALL_STEPS, 1024)
-      const { columns } = cutOf({ ...served, length: served.columns.step.length }, 0, Infinity, most, 0)
+      const { columns } = cutOf({ ...served, length: served.columns.step.length }, 0, Infinity, most)
       const at = columns.max.indexOf(99)
       expect(columns.step.length).toBeLessThanOrEqual(most)
       expect([at >= 0, columns.maxRank[at]]).toEqual([true, 2])
@@ -56,32 +56,6 @@ describe('a chart', () => {
     expect([chart.width, chart.boundary(1000), chart.boundary(999)]).toEqual([64, 1000, 960])
     grow(chart, 960, 965, () => 2)
     expect([963, 959, 100].map((step) => chart.boundary(step))).toEqual([963, 896, 0])
-  })
-
-  it('is smoothed from its first row on, whatever is seen of it', () => {
-    const chart = grow(new Chart(64), 0, 51, (step) => step < 50 ? 3 : 13)
-    const last = (from: number): number => chart.cut([from, Infinity], 64, 0.9).columns.smooth.at(-1)!
-    expect(chart.cut([0, 0], 64, 0.9).columns.smooth[0]).toBe(3)
-    expect(last(0)).toBeCloseTo(3 + 10 / ((1 - 0.9 ** 51) / 0.1), 9)
-    expect(last(45)).toBe(last(0))
-  })
-
-  it('is smoothed visibly at any length, served or saved, and per row when zoomed in', () => {
-    const chart = grow(new Chart(1024), 0, 65_536, (step) => step < 65_536 - 64 ? 0 : 1)
-    const { width, columns } = chart.cut(ALL_STEPS, 1024, 0.97)
-    const saved = (from: number): number => cutOf(
-      { width, columns: { ...columns }, length: 1024 }, from, Infinity, 1024, 0.97,
-    ).columns.smooth.at(-1)!
-    expect(columns.smooth.at(-1)).toBeCloseTo(1 - 0.97 ** (64 / 4), 9)
-    expect(saved(0)).toBeCloseTo(1 - 0.97 ** (64 / 4), 9)
-    expect(chart.cut([60_000, Infinity], 1024, 0.97).columns.smooth.at(-1)).toBeCloseTo(1 - 0.97 ** 64, 9)
-    expect(saved(60_000)).toBeCloseTo(1 - 0.97 ** 64, 9)
-  })
-
-  it('is smoothed equally at any resolution', () => {
-    const [coarse, fine] = [16, 4096].map((most) =>
-      grow(new Chart(most), 0, 1024, (step) => step >> 6).cut(ALL_STEPS, 16, 0.99).columns.smooth)
-    expect([...coarse!]).toEqual([...fine!].map((one) => expect.closeTo(one, 9) as number))
   })
 })
 

@@ -215,6 +215,19 @@ it('has no point on the time axis while the job was down', async () => {
   expect([...time].map((at) => at >= restartedAt)).toEqual([...step].map((one) => one >= 120_000))
 })
 
+it('smooths for a script that asks api/series to', async () => {
+  const { page, link } = viewer
+  const columnsAt = async (factor: number) => {
+    const url = new URL(`api/series?run=${long}&metric=loss&smooth=${factor}`, link)
+    const body = await (await page.request.get(url.href)).body()
+    return decodeSeries(new Uint8Array(body).buffer).series[0]!.columns
+  }
+  const [raw, { value, smooth }] = [await columnsAt(0), await columnsAt(0.9)]
+  expect([raw.smooth, value, smooth[0]]).toEqual([raw.value, raw.value, value[0]])
+  expect(Math.max(...smooth)).toBeLessThanOrEqual(Math.max(...value))
+  expect(smooth.filter((one, at) => one !== value[at]).length).toBeGreaterThan(value.length / 2)
+})
+
 it('marks a chart as loading until all of its rows have been read', async () => {
   let isPart = true
   // The real answers, as a slow server gives them while it is still reading.

@@ -56,7 +56,7 @@ it.runIf(HAS_PROC).each([
   ['is deleted by a command', () => (rmSync(run.dir, { recursive: true }), listAll())],
 ])('all tabs share one open ledger, which is closed when the run %s', async (_, end) => {
   await listAll()
-  await data.series(run, { metrics: ['loss'], from: 0, to: Infinity, most: 100, smoothing: 0, rank: null })
+  await data.series(run, { metrics: ['loss'], from: 0, to: Infinity, most: 100, rank: null })
   await data.counts(run, { type: 'histogram', name: 'w', since: 0 })
   await data.lines(run, { text: '', rank: null, first: null, step: null, most: 10 })
   await data.media(run, Infinity)

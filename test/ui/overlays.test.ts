@@ -30,7 +30,7 @@ function seriesOf(metric: string, length: number, valueAt: (step: number) => num
 }
 
 function cut(whole: Sent, from: number, to: number, most: number): Sent {
-  const part = cutOf(whole, from, to, most, 0)
+  const part = cutOf(whole, from, to, most)
   return { ...whole, ...part, length: part.columns.step.length }
 }
 
@@ -137,21 +137,6 @@ it('keeps the band of a group within its runs', () => {
   expect([low[0], high[0]]).toEqual([1, mean[0]! + std[0]!])
 })
 
-it('smooths a dozen validation results lightly, and a long sparse metric fully', () => {
-  const lagOf = (rows: number): number =>
-    rows -
-    1 -
-    cutOf(
-      seriesOf('', rows, (step) => step / 50, 50),
-      0,
-      Infinity,
-      800,
-      0.9,
-    ).columns.smooth.at(-1)!
-  expect(lagOf(12)).toBeLessThan(0.25)
-  expect(lagOf(400)).toBeCloseTo(9, 6)
-})
-
 it('marks the restarts and rewinds of a metric, once each and only within the curve', () => {
   const { columns } = seriesOf('loss', 10, Number, 10)
   const run = {
@@ -203,7 +188,7 @@ it.each([
     { id: 'large', startedAt: -1e6 },
   ]
   const within = await loadOfSpan(load, [axis, 4000, 4021], runs, ['tokens'], 100)
-  const asked = { from: 0, to: Infinity, most: 100, smoothing: 0 }
+  const asked = { from: 0, to: Infinity, most: 100 }
   const { series } = await within(['small', 'large'], ['tokens'], asked, null, [])
   expect(series.map(({ columns: { step } }) => [step[0], step.at(-1)])).toEqual(expected)
 })

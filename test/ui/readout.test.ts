@@ -37,7 +37,7 @@ it('prints exact rows or true summaries, served or saved', () => {
   const inputs = [fc.array(value, { minLength: 1, maxLength: 60, size: 'max' }), fc.nat(60)] as const
   fc.assert(
     fc.property(...inputs, (values, more) => {
-      const saved = cutOf(received(served(values, 32), FIELDS), 0, Infinity, 2 + more, 0)
+      const saved = cutOf(received(served(values, 32), FIELDS), 0, Infinity, 2 + more)
       for (const { columns } of [received(served(values, 2 + more), LINE), saved]) {
         const readouts = [...columns.step.keys()].map((at) => readoutAt(columns, at))
         expect(readouts.flatMap(({ step, lastStep }) => values.slice(step, lastStep + 1))).toEqual(values)

@@ -43,7 +43,7 @@ afterEach(() => {
 
 const chart = (metric: string, rank: number | null = null): Promise<{ values: number[]; rows: number }> =>
   vi.waitFor(async () => {
-    const asked = { metrics: [metric], from: 0, to: Infinity, most: 800, smoothing: 0, rank }
+    const asked = { metrics: [metric], from: 0, to: Infinity, most: 800, rank }
     const {
       series: [one],
       isPart,
@@ -85,7 +85,7 @@ it('gives each step the time at which its own role logged it last', async () => 
   const second = new Trainer(0, 1, 2000).resume(2).train(2, 3, loss)
   deliver(second, new Trainer(0, 1, 3000, { jobRole: 'eval' }).train(1, 2, loss))
   const metrics = ['loss', 'loss/role/eval']
-  const asked = { metrics, from: 0, to: Infinity, most: 99, smoothing: 0, rank: null }
+  const asked = { metrics, from: 0, to: Infinity, most: 99, rank: null }
   await vi.waitFor(async () => {
     const { series } = await data.series(run, asked)
     expect(series.map(({ columns }) => [...columns.time])).toEqual([

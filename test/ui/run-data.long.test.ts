@@ -10,7 +10,7 @@ import { writeRun } from '../query/a-run.ts'
 const dir = mkdtempSync(join(tmpdir(), 'rz-ui-'))
 afterAll(() => { rmSync(dir, { recursive: true }) })
 
-const ASKED = { metrics: ['loss', 'none'], from: 0, to: Infinity, most: 100, smoothing: 0, rank: null }
+const ASKED = { metrics: ['loss', 'none'], from: 0, to: Infinity, most: 100, rank: null }
 
 it('answers for more runs at once than it keeps open', async () => {
   const runs = Array.from({ length: UI_RUNS_OPEN_MAX + 20 }, (_, i) => {

@@ -59,7 +59,7 @@ class Served {
   }
 
   async charts(metrics: string[], asked: Partial<SeriesAsked> = {}): Promise<Cut[]> {
-    const all = { metrics, from: 0, to: Infinity, most: 16, smoothing: 0, rank: null, ...asked }
+    const all = { metrics, from: 0, to: Infinity, most: 16, rank: null, ...asked }
     const { series, isPart } = await this.data.series(this.run, all, Infinity)
     expect(isPart).toBe(false)
     return series
@@ -271,18 +271,6 @@ describe.each([
     }
     expect(read).toBeGreaterThan(0)
     expect(read).toBeLessThan(300)
-  })
-
-  it('smooths a zoomed chart with the rows before it', async () => {
-    const { served } = await longRun()
-    let [sum, weights] = [0, 0]
-    const smooth = sealedRows(served.ledger, 'loss').map(
-      ({ value }) => (sum = 0.99 * sum + value!) / (weights = 0.99 * weights + 1),
-    )
-    const { columns } = await served.chart({ from: 1300, to: 1309, smoothing: 0.99 })
-    expect([...columns.smooth]).toEqual(
-      smooth.slice(1300, 1310).map((one) => expect.closeTo(one, 3) as number),
-    )
   })
 
   it('samples the heatmap of a run with many points', async () => {

@@ -48,7 +48,7 @@ function readerOf(rows: readonly (readonly [step: number, value: number])[]): Re
   }
   return async ([metric], from, to) => {
     const end = to + Math.floor((to - from) / 8)
-    const cut = cutOf({ columns, width: 1, length: rows.length }, from, end, 8, 0)
+    const cut = cutOf({ columns, width: 1, length: rows.length }, from, end, 8)
     return [{ run: 'a', metric: metric!, length: cut.columns.step.length, ...cut }]
   }
 }

@@ -18,16 +18,14 @@ import {
   type Buckets,
 } from '../../query/charts/core-buckets.ts'
 import type { StepRange } from '../../query/core-ranges.ts'
-import { factorPerRow, newColumns, smoothed, smoothingFor, type Columns, type Cut } from './core-series.ts'
-
-/** Smoothing ignores the rows that together have less than this weight. */
-const WEIGHT_IGNORED = 1e-4
+import { newColumns, type Columns, type Cut } from './core-series.ts'
 
 /** The field of a bucket behind each column. */
 const SOURCES = {
   step: AT.firstStep,
   time: AT.firstTime,
   value: AT.mean,
+  smooth: AT.mean,
   min: AT.min,
   max: AT.max,
   minRank: AT.minRank,
@@ -86,42 +84,14 @@ export class Chart {
     return this.width === 1 || countAt(this.#covering(steps), this.width) > most
   }
 
-  /** See `smoothingFor`. The chart must cover all steps. */
-  ownSmoothing(smoothing: number): number {
-    const { buckets } = this
-    const span = (buckets.at(AT.lastStep - STRIDE) ?? 0) - (buckets[AT.firstStep] ?? 0)
-    return smoothing === 0 ? 0 : smoothingFor(smoothing, columnOf(buckets, AT.rows), span)
-  }
-
-  /** The first step whose row still affects the smoothed values of `steps`. */
-  smoothingStart(steps: StepRange, smoothing: number): number {
-    const [step] = steps
-    if (smoothing === 0) return step
-    const factor = factorPerRow(smoothing, columnOf(this.#covering(steps), AT.rows))
-    const before = within(this.buckets, 0, floorTo(step, this.width) - 1)
-    let rows = Math.log(WEIGHT_IGNORED) / Math.log(factor)
-    for (let at = before.length - STRIDE; at >= 0; at -= STRIDE) {
-      rows -= before[at + AT.finite]!
-      if (rows <= 0) return before[at + AT.firstStep]!
-    }
-    return 0
-  }
-
-  /** The buckets that overlap `steps`, merged into at most `most`. `smoothing` is 0 to 1. */
-  cut(steps: StepRange, most: number, smoothing = 0): Cut {
+  /** The buckets that overlap `steps`, merged into at most `most`. */
+  cut(steps: StepRange, most: number): Cut {
     const part = this.#covering(steps)
     const width = widthFor(part, this.width, most)
     const shown = widen(part.slice(), width)
     const columns = newColumns(lengthOf(shown))
     for (const [name, field] of Object.entries(SOURCES)) {
       columns[name as keyof Columns] = columnOf(shown, field)
-    }
-    const { buckets } = this
-    const factor = factorPerRow(smoothing, columns.rows)
-    const smooth = smoothed(columnOf(buckets, AT.mean), columnOf(buckets, AT.finite), factor)
-    for (let place = 0, last = 0; place < columns.smooth.length; place++) {
-      while (buckets[last * STRIDE + AT.lastStep]! < shown[place * STRIDE + AT.lastStep]!) last++
-      columns.smooth[place] = smooth[last]!
     }
     return { width, columns }
   }

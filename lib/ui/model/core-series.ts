@@ -4,7 +4,6 @@
  * A bucket holds all rows of `width` steps, from a multiple of `width` on. It keeps their lowest and highest
  * value with the ranks, so no spike is averaged away.
  */
-import { SMOOTHED_ROWS_MAX, SMOOTHED_ROWS_MIN } from '../limits.ts'
 
 /** What `api/series` returns unless the request names its fields. */
 export const DEFAULT_FIELDS = [
@@ -24,7 +23,7 @@ export const DEFAULT_FIELDS = [
 /**
  * `step` and `time` belong to a bucket's first row; `lastStep`, `lastTime` and the value `last` to its last.
  * `value`, `low` and `high` are the mean and the extremes of its `finite` row values. `min` and `max` are the
- * extremes of single ranks.
+ * extremes of single ranks. `smooth` equals `value`, unless a script asks `api/series` to smooth.
  */
 export const FIELDS = [...DEFAULT_FIELDS, 'lastStep', 'lastTime', 'last', 'low', 'high', 'finite'] as const
 export type Field = (typeof FIELDS)[number]
@@ -38,17 +37,11 @@ interface Kept extends Cut {
   length: number
 }
 
-/**
- * Rows with `from` ≤ step ≤ `to`, in at most `most` buckets. `smoothing`, 0 to 1: of `smooth`, which is
- * worked out before anything is joined or cut off, so that it includes the earlier rows.
- */
-export function cutOf(kept: Kept, from: number, to: number, most: number, smoothing: number): Cut {
+/** Rows with `from` ≤ step ≤ `to`, in at most `most` buckets. */
+export function cutOf(kept: Kept, from: number, to: number, most: number): Cut {
   let { width } = kept
   const begin = placeOf(kept, Math.floor(Math.max(0, from) / width))
   const end = to === Infinity ? kept.length : placeOf(kept, Math.floor(to / width) + 1)
-  const { value, rows, finite, step, lastStep } = kept.columns
-  const own = smoothingFor(smoothing, rows, lastStep[kept.length - 1]! - step[0]!)
-  kept.columns.smooth = smoothed(value, finite, factorPerRow(own, rows.subarray(begin, end)))
   const part = slice(kept.columns, begin, end)
   let columns = part
   while (columns.step.length > most) columns = joined(part, (width *= 2))
@@ -77,47 +70,6 @@ const slice = (columns: Columns, begin: number, end: number): Columns =>
 
 function copy(into: Columns, at: number, from: Columns, of: number): void {
   for (const field of FIELDS) into[field][at] = from[field][of]!
-}
-
-/**
- * The smoothing of one metric. A factor that suits a training loss would make a dozen validation results lag
- * far behind, so a row of a short, sparse metric counts as several, up to the steps between its rows.
- *
- * @param rows The number of rows in each bucket of the whole metric.
- * @param span The steps from its first row to its last.
- */
-export function smoothingFor(smoothing: number, rows: Float64Array, span: number): number {
-  const total = rows.reduce((sum, one) => sum + one, 0)
-  if (total < 2) return smoothing
-  return smoothing ** Math.max(1, Math.min(span / (total - 1), SMOOTHED_ROWS_MIN / total))
-}
-
-/**
- * Beyond SMOOTHED_ROWS_MAX visible rows, `smoothing` applies to groups of 2, 4, 8… rows. Applied to each row,
- * it would have no visible effect on points that already average thousands of them.
- *
- * @param rows The number of rows in each visible bucket.
- */
-export function factorPerRow(smoothing: number, rows: Float64Array): number {
-  const groups = rows.reduce((sum, one) => sum + one, 0) / SMOOTHED_ROWS_MAX
-  return groups <= 1 ? smoothing : smoothing ** (1 / 2 ** Math.ceil(Math.log2(groups)))
-}
-
-/**
- * The exponential moving average with weights that fall by `factor` from row to row. It is divided by the sum
- * of the weights, or it would start at 0. A bucket counts as `rows` equal values, whatever the zoom.
- */
-export function smoothed(values: Float64Array, rows: Float64Array, factor: number): Float64Array {
-  let [sum, weights] = [0, 0]
-  return values.map((value, at) => {
-    if (Number.isFinite(value)) {
-      const decay = factor ** rows[at]!
-      const weight = (1 - decay) / (1 - factor)
-      sum = sum * decay + value * weight
-      weights = weights * decay + weight
-    }
-    return weights === 0 ? NaN : sum / weights
-  })
 }
 
 /** Buckets of `width` steps. */
@@ -155,5 +107,6 @@ function merge(into: Columns, at: number, from: Columns, of: number): void {
   into.odd[at]! += from.odd[of]!
   into.rows[at]! += from.rows[of]!
   into.finite[at] = finite
-  for (const field of ['lastStep', 'lastTime', 'last', 'smooth'] as const) into[field][at] = from[field][of]!
+  into.smooth[at] = into.value[at]!
+  for (const field of ['lastStep', 'lastTime', 'last'] as const) into[field][at] = from[field][of]!
 }

@@ -50,7 +50,7 @@ export async function loadOfSpan(
   }
   const [names, fields] = axis === null ? [metrics, [...LINE, 'time', 'lastTime']] : [[axis], LINE]
   for (let look = 0; look < LOOKS; look++) {
-    const asked = { from: 0, to: Infinity, most, smoothing: 0 }
+    const asked = { from: 0, to: Infinity, most }
     const { series } = await inRanges([...ranges.keys()], names, asked, null, fields)
     const narrowed = new Map<string, StepRange>()
     for (const one of series) {

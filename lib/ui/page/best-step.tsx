@@ -40,7 +40,7 @@ export function metricsWithGoal(runs: Runs, names: readonly string[]): string[] 
 const readerOf =
   (run: string): ReadSeries =>
   async (metrics, from, to) => {
-    const asked = { metrics, from, to, most: BUCKETS, smoothing: 0, rank: null }
+    const asked = { metrics, from, to, most: BUCKETS, rank: null }
     for (;;) {
       const { series, isPart } = await client.series([run], asked, STEP_FIELDS)
       if (!isPart) return series

@@ -60,11 +60,10 @@ export const served: Client = {
     const response = await ask('asset', { run, sha256 }, { range: `bytes=0-${most - 1}` })
     return new Uint8Array(await response.arrayBuffer())
   },
-  async series(runs, { metrics, from, to, smoothing, ...asked }, field) {
+  async series(runs, { metrics, from, to, ...asked }, field) {
     const more = {
       ...(from > 0 && { from }),
       ...(to < Infinity && { to }),
-      ...(smoothing > 0 && { smooth: smoothing }),
     }
     const parts = shortLists(runs).flatMap((run) =>
       shortLists(metrics).map(async (metric) =>

@@ -38,7 +38,7 @@ export function saved(): Client {
     hasArtifact: (of) => artifactsKey({ show: 'version', of }) in artifacts,
     runs: async () => (await facts()).runs,
     status: async (run) => known((await facts()).status[run]),
-    async series(runs, { metrics, from, to, most, smoothing }) {
+    async series(runs, { metrics, from, to, most }) {
       const all = await series()
       return {
         isPart: false,
@@ -46,7 +46,7 @@ export function saved(): Client {
           metrics.flatMap((metric): Sent[] => {
             const kept = all.get(seriesKey({ run, metric }))
             if (kept === undefined) return []
-            const cut = cutOf(kept, from, to, most, smoothing)
+            const cut = cutOf(kept, from, to, most)
             return [{ run, metric, length: cut.columns.step.length, ...cut }]
           }),
         ),

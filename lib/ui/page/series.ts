@@ -33,8 +33,6 @@ export interface Shown {
   rank: Sent | null
   /** True until all rows of the current view have arrived. Updates of live runs do not count. */
   isLoading: boolean
-  /** Whether the rows have smoothed values. They lag behind the view while it loads. */
-  isSmooth?: boolean
 }
 
 const NOTHING: Shown = { runs: [], axis: 'step', by: [], rank: null, isLoading: true }
@@ -111,7 +109,7 @@ export class Rows {
   /** @param isOnSpan Whether to load the charts on the axis of `View.span`, or all others. */
   async #load(isOnSpan: boolean): Promise<void> {
     const now = view.peek()
-    const { from, to, smooth, rank } = now
+    const { from, to, rank } = now
     const x = this.#x || now.x
     const span = from === null ? null : now.span
     const lines = this.ids.flatMap((id) => chartedRun(id) ?? [])
@@ -126,14 +124,11 @@ export class Rows {
     const asked: Asked = {
       from: from === null ? 0 : Math.floor(from),
       to: to === null ? Infinity : Math.ceil(to),
-      smoothing: smooth,
       most: this.ids.length > MANY ? BUCKETS_OF_MANY : BUCKETS,
     }
     const isMany = this.ids.length > 1
     const hasTimes = [...axes.values()].includes('time') || lines.some(({ restarts }) => restarts)
-    const fields = !isMany
-      ? FIELDS
-      : [...LINE, ...(hasTimes ? ['time', 'lastTime'] : []), ...(smooth > 0 ? ['smooth'] : [])]
+    const fields = isMany ? [...LINE, ...(hasTimes ? ['time', 'lastTime'] : [])] : FIELDS
     const load = isOnSpan ? await loadOfSpan(seriesOf, span!, lines, metrics, asked.most) : seriesOf
     const answer = await load(this.ids, [...new Set([...metrics, ...by])], asked, null, fields)
     const before = { ...asked, from: 0, to: asked.from - 1 }
@@ -159,15 +154,14 @@ export class Rows {
         by: of(metricOfAxis(axis)),
         earlier: of(metricOfAxis(axis), earlier?.series ?? []),
         rank: alone?.length === 0 ? null : alone,
-        isSmooth: smooth > 0,
         isLoading: isPart && shown.peek().isLoading,
       }
     }
   }
 }
 
-const keyOf = ({ x, from, to, span, smooth, rank }: View): string =>
-  JSON.stringify([x, from, to, span, smooth, rank])
+const keyOf = ({ x, from, to, span, rank }: View): string =>
+  JSON.stringify([x, from, to, span, rank])
 
 async function seriesOf(
   ids: readonly string[],

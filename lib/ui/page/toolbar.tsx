@@ -9,7 +9,7 @@ import { go, view } from './store.ts'
 
 /** Up to this many metrics are offered as the x axis from the start. */
 const EAGER_OPTIONS = 100
-/** The server smooths, so charts follow the slider only when it has rested this long (ms). */
+/** Each change redraws all charts, so they follow the slider only when it has rested this long (ms). */
 const DRAG_PAUSE_MS = 80
 
 interface TabsProps {

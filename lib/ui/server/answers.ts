@@ -17,6 +17,7 @@ import { encodeMap, encodeSeries } from '../model/core-frame.ts'
 import { whyNot, writeAccess, type Permission, type Rules } from '../model/core-guard.ts'
 import type { Access, RunManager } from '../model/core-manage.ts'
 import { DEFAULT_FIELDS, FIELDS } from '../model/core-series.ts'
+import { withSmooth } from '../model/core-smoothing.ts'
 import { LAYOUT_BYTES_MAX, UI_FETCH_MS } from '../limits.ts'
 import { listRoute } from './list-routes.ts'
 import { mediaRoute } from './media-route.ts'
@@ -247,8 +248,9 @@ export class Answers {
     const series = answers.flatMap((one) => one.series)
     const fields = asked.getAll('field')
     const sent = fields.length === 0 ? DEFAULT_FIELDS : FIELDS.filter((field) => fields.includes(field))
+    const factor = Math.min(0.999, numberOf(asked, 'smooth', 0))
     return encodeSeries(
-      series,
+      factor > 0 ? withSmooth(series, factor) : series,
       answers.some(({ isPart }) => isPart),
       sent,
     )
@@ -322,7 +324,6 @@ function seriesAsked(asked: URLSearchParams): SeriesAsked {
     from: numberOf(asked, 'from', 0),
     to: numberOf(asked, 'to', Infinity),
     most: Math.min(4096, Math.max(16, numberOf(asked, 'most', 600))),
-    smoothing: Math.min(0.999, Math.max(0, numberOf(asked, 'smooth', 0))),
   }
 }
 

@@ -11,7 +11,7 @@ import type { RankMap } from '../model/core-frame.ts'
 import type { Reached } from '../model/core-progress.ts'
 import type { Basis } from '../model/core-rank-map.ts'
 import type { Cut } from '../model/core-series.ts'
-import { CLOCK_BUCKETS, PRELOADED_BUCKETS, PRELOADED_METRICS_MAX, SERIES_BUCKETS_MAX } from '../limits.ts'
+import { CLOCK_BUCKETS, PRELOADED_BUCKETS, PRELOADED_METRICS_MAX } from '../limits.ts'
 import { isExact, leadOf, ProgressView } from './progress.ts'
 import type { RunFollower } from './run-follower.ts'
 import { RunViews } from './run-views.ts'
@@ -95,7 +95,7 @@ export class RunReader {
 
   /** One cut per metric. After `ms` it returns what it has, with `isPart`. */
   async cuts(asked: SeriesAsked, ms: number): Promise<{ cuts: Cut[]; isPart: boolean }> {
-    const { metrics, most, smoothing, rank } = asked
+    const { metrics, most, rank } = asked
     const isDone = await within(ms, this.#views.update((history) => {
       const clock = metrics.some(isOfSystem) ? this.#clockViews(history) : []
       const plans = metrics.map((name) => this.#plan(name, asked))
@@ -105,7 +105,7 @@ export class RunReader {
       const { steps, whole, detail } = this.#plan(name, asked)
       const hasDetail = detail !== null && (rank !== null || detail.chart.buckets.length > 0)
       const { chart } = hasDetail || detail?.isCurrent === true ? detail : whole
-      const cut = chart.cut(steps, most, whole.chart.ownSmoothing(smoothing))
+      const cut = chart.cut(steps, most)
       return isOfSystem(name) ? this.#onTrainingSteps(cut) : cut
     })
     return { cuts, isPart: !isDone }
@@ -118,19 +118,15 @@ export class RunReader {
     return view().builder.map(metric)
   }
 
-  #plan(name: string, { from, to, most, smoothing, rank }: SeriesAsked): Plan {
+  #plan(name: string, { from, to, most, rank }: SeriesAsked): Plan {
     const whole = this.#whole(name, most)
     const [first, last] = isOfSystem(name) ? this.#inSeconds(whole.chart, [from, to]) : [from, to]
     const steps: StepRange = [Math.max(0, Math.floor(first)), Math.floor(last)]
     const isWhole = steps[0] === 0 && last === Infinity
     const isEnough = isWhole || !whole.isCurrent || !this.isCaughtUp || whole.chart.resolves(steps, most)
     if (steps[0] > steps[1] || (rank === null && isEnough)) return { steps, whole, detail: null }
-    // Smoothing also needs earlier rows, which must not cost the visible ones their resolution.
-    const start = whole.chart.smoothingStart(steps, smoothing)
-    const earlier = most * (steps[0] - start) / (steps[1] - steps[0] + 1)
-    const buckets = Math.min(most + Math.ceil(earlier), Math.max(most, SERIES_BUCKETS_MAX))
     const sealedOnly = rank === null && whole.spec.sealedOnly
-    const detail = this.#chart(name, { steps: [start, steps[1]], buckets, rank, sealedOnly })
+    const detail = this.#chart(name, { steps, buckets: most, rank, sealedOnly })
     return { steps, whole, detail }
   }
 

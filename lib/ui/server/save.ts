@@ -103,7 +103,7 @@ async function seriesOf(data: RunData, run: Run, metrics: readonly string[], mos
   const found: Sent[] = []
   for (let from = 0; from < metrics.length; from += SERIES_ASKED_MAX) {
     const names = metrics.slice(from, from + SERIES_ASKED_MAX)
-    const asked = { metrics: names, from: 0, to: Infinity, most, smoothing: 0, rank: null }
+    const asked = { metrics: names, from: 0, to: Infinity, most, rank: null }
     const { series } = await data.series(run, asked, Infinity)
     for (const one of series) if (one.length > 0) found.push(one)
   }

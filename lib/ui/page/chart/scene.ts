@@ -10,6 +10,7 @@ import { isDark, styleOfGroup } from '../run-colours.ts'
 import type { Rows, Shown } from '../series.ts'
 import { view } from '../store.ts'
 import { formatValue } from '../words.ts'
+import { smoothedLine } from './line-data.ts'
 import { linesOf, looksOf, RANK_LINE, type ChartGroup, type Line, type Look } from './lines.ts'
 import { optionsFor } from './options.ts'
 
@@ -31,19 +32,25 @@ export function useScene(
     [JSON.stringify([metrics, span, isLogX]), ...shown.map(({ runs }) => runs)],
   )
   const looks = looksOf(rows.ids, groups)
-  const isSmooth = shown.map((one) => !isRaw && one.isSmooth === true)
   // The run list changes with every step of a live run; only a change of names or colors needs a new picture.
-  const key = JSON.stringify([looks, isDark.value, isSmooth])
-  const lines = useMemo(
+  const key = JSON.stringify([looks, isDark.value])
+  const rawLines = useMemo(
     () =>
       metrics.flatMap((metric, at) =>
-        linesOf(metric, curves[at]!, metrics.length > 1 ? looksOfMetric(looks, at) : looks, isSmooth[at]!),
+        linesOf(metric, curves[at]!, metrics.length > 1 ? looksOfMetric(looks, at) : looks),
       ),
     [curves, key],
   )
+  const { axis } = curves.find(({ runs }) => runs.length > 0) ?? curves[0]!
+  const linear = xRangeOf(rawLines, axis, { from, to, span })
+  const x = isLogX ? positive(linear, rawLines) : linear
+  const factor = isRaw ? 0 : smooth
+  const lines = useMemo(
+    () =>
+      factor > 0 ? rawLines.map((line) => smoothedLine(line, axis, { factor, range: x, isLogX })) : rawLines,
+    [rawLines, factor, ...x],
+  )
   return useMemo(() => {
-    const { axis } = curves.find(({ runs }) => runs.length > 0) ?? curves[0]!
-    const x = xRangeOf(lines, axis, { from, to, span })
     const hasOneUnit = new Set(metrics.map((metric) => formatValue(1, metric))).size === 1
     return {
       name,
@@ -55,8 +62,8 @@ export function useScene(
       isLogX,
       ...yScaleOf(lines, { ...options, isLog }, ignoresOutliers),
       metric: hasOneUnit ? metrics[0]! : '',
-      smoothing: isSmooth.includes(true) ? smooth : 0,
-      x: isLogX ? positive(x, lines) : x,
+      smoothing: factor,
+      x,
     }
   }, [name, lines, isLog, from, to, min, max, smooth, ignoresOutliers])
 }

@@ -69,7 +69,7 @@ async function seriesOf(
   for (let at = 0; at < names.length;) {
     signal.throwIfAborted()
     const metrics = names.slice(at, at + SERIES_ASKED_MAX)
-    const asked = { metrics, from, to, most: HEATMAP_COLUMNS_MAX, smoothing: 0, rank: null }
+    const asked = { metrics, from, to, most: HEATMAP_COLUMNS_MAX, rank: null }
     const { series, isPart } = await client.series([run], asked, HEATMAP_FIELDS)
     if (isPart) await new Promise((resolve) => setTimeout(resolve, PART_MS))
     else {

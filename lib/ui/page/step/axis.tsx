@@ -23,7 +23,7 @@ export function declaredAxis(run: RunLine | undefined, metrics: readonly string[
 }
 
 async function read(runs: readonly string[], metric: string, [from, to]: Steps): Promise<Sent[]> {
-  const asked = { metrics: [metric], from, to, most: BUCKETS, smoothing: 0, rank: null }
+  const asked = { metrics: [metric], from, to, most: BUCKETS, rank: null }
   for (;;) {
     const { series, isPart } = await client.series(runs, asked, LINE)
     if (isPart) continue

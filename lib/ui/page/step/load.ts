@@ -62,7 +62,7 @@ async function seriesOf(
   rank: number | null = null,
 ): Promise<Sent[]> {
   for (;;) {
-    const asked = { metrics, from, to, most, smoothing: 0, rank }
+    const asked = { metrics, from, to, most, rank }
     const { series, isPart } = await client.series([run], asked, FIELDS)
     if (!isPart || isStale()) return series
   }
