@@ -48,6 +48,8 @@ export interface CollectOptions {
   bytesMax?: number
   /** No other step is wanted. */
   only?: ReadonlySet<number>
+  /** No step outside these ascending, disjoint ranges is wanted. */
+  ranges?: readonly (readonly [first: number, last: number])[]
   /** What part of each process's records will come, where that is known. */
   share?: number
 }
@@ -60,6 +62,7 @@ export class Collector {
   private readonly bytesMax: number
   private readonly only: ReadonlySet<number> | null
   private readonly onlySorted: Float64Array | null
+  private readonly ranges: { firsts: Float64Array; lasts: Float64Array } | null
   private readonly share: number
   /** Wanted columns of each shape. */
   readonly wanted = new Map<Shape, boolean[]>()
@@ -80,6 +83,10 @@ export class Collector {
     this.bytesMax = bytesMax
     this.only = only
     this.onlySorted = only && Float64Array.from(only).sort()
+    this.ranges = options.ranges === undefined ? null : {
+      firsts: Float64Array.from(options.ranges, ([first]) => first),
+      lasts: Float64Array.from(options.ranges, ([, last]) => last),
+    }
     this.lives = livesInOrder(members)
     for (const metric of wanted) {
       for (const shape of metric.family.shapes) {
@@ -135,7 +142,7 @@ export class Collector {
   /** Whether a wanted step lies in the range. */
   overlaps([first, last]: StepRange): boolean {
     const lowest = Math.max(first, this.from)
-    const step = this.onlySorted === null ? lowest : firstFrom(this.onlySorted, lowest)
+    const step = this.onlySorted === null ? this.nextInRanges(lowest) : firstFrom(this.onlySorted, lowest)
     return step <= last && step < this.to && step < this.upTo
   }
 
@@ -147,10 +154,18 @@ export class Collector {
 
   private wants(step: number): boolean {
     return step >= this.from && step < this.to && step < this.upTo && this.only?.has(step) !== false
+      && (this.ranges === null || this.nextInRanges(step) === step)
+  }
+
+  /** The lowest step from `step` on that the ranges allow; Infinity if there is none. */
+  private nextInRanges(step: number): number {
+    if (this.ranges === null) return step
+    return Math.max(step, this.ranges.firsts[placeFrom(this.ranges.lasts, step)] ?? Infinity)
   }
 
   private wantsAll(first: number, last: number): boolean {
     return first >= this.from && last < this.to && this.upTo === Infinity && this.only === null
+      && this.ranges === null
   }
 
   private recordsOf(member: Member, shape: Shape, count: number): Records {
@@ -263,14 +278,16 @@ export class Collector {
 }
 
 /** The lowest of the ascending steps that is at least `bound`; Infinity if there is none. */
-function firstFrom(steps: Float64Array, bound: number): number {
+const firstFrom = (steps: Float64Array, bound: number): number => steps[placeFrom(steps, bound)] ?? Infinity
+
+function placeFrom(steps: Float64Array, bound: number): number {
   let [low, high] = [0, steps.length]
   while (low < high) {
     const middle = (low + high) >> 1
     if (steps[middle]! < bound) low = middle + 1
     else high = middle
   }
-  return steps[low] ?? Infinity
+  return low
 }
 
 /** The first weight makes a column of them. */

@@ -136,6 +136,10 @@ export const [STEP_METRICS_MAX, STEP_METRICS_SHOWN, STEP_RANKS_SHOWN, STEP_LINES
   [512, 5, 8, 40] as const
 /** In a long run, a list of up to this many steps gets exact axis values. Each costs a request. */
 export const AXIS_EXACT_STEPS_MAX = 16
+/** Exact values of one x axis that the server caches (some MB): the points of dozens of zooms. */
+export const AXIS_VALUES_CACHED = 65_536
+/** Exact values in a saved page of the metrics that no chart uses as its axis yet (about 1 MB). */
+export const SAVED_AXIS_VALUES_MAX = 100_000
 /** Steps that the panel of a table's row adds at a time. Each is a file of up to TABLE_BYTES_MAX. */
 export const ROW_STEPS_SHOWN = 10
 /** A download from a bucket holds up the server for at most this time (ms), and then goes on beside it. */

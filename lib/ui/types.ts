@@ -137,6 +137,8 @@ export interface FullStatus extends RunStatus {
  */
 export interface SeriesAsked {
   metrics: readonly string[]
+  /** The metric on the x axis. Points that are one row then come with its exact value. */
+  x?: string | undefined
   /** Steps. */
   from: number
   to: number

@@ -1,6 +1,7 @@
 /** Which x axis a chart uses, and the label of a step on it. Pure. */
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import type { LoggedStep, RunLine } from '../types.ts'
+import type { ExactX } from './core-exact-x.ts'
 import { axisValueAt } from './core-readout.ts'
 import type { Columns } from './core-series.ts'
 
@@ -47,10 +48,11 @@ export function isSuperseded(run: Pick<RunLine, 'rewinds'> | undefined, logged: 
   return (run?.rewinds ?? []).some((one) => one.role === role && one.at > at && one.step < step)
 }
 
-/** The values of an axis in one run. `parts`: as for `axisValueAt`. */
+/** The values of an axis in one run. `parts` and `exactX`: as for `axisValueAt`. */
 export interface AxisSeries {
   metric: string
   parts: readonly Columns[]
+  exactX?: ExactX | undefined
 }
 
 export const numberText = (x: number): string =>
@@ -58,7 +60,7 @@ export const numberText = (x: number): string =>
 
 /** The value or range of an axis at these steps. Null if it has none there. */
 export function axisText(axis: AxisSeries | null | undefined, from: number, to = from): string | null {
-  const ends = [from, to].map((step) => axisValueAt(axis?.parts ?? [], step))
+  const ends = [from, to].map((step) => axisValueAt(axis?.parts ?? [], step, axis?.exactX))
   if (!ends.every(({ x }) => Number.isFinite(x))) return null
   const about = ends.every(({ isExact }) => isExact) ? '' : '≈ '
   return about + [...new Set(ends.map(({ x }) => numberText(x)))].join('–')

@@ -5,7 +5,9 @@
  * multiple of 8 bytes; then one column after the other, each padded to a multiple of 8 bytes: steps and
  * times as doubles, all others as 32-bit floats. Series that include the field `last` are not rounded: their
  * heads give the form of each column. Equal columns are decoded to one array, so readers must not write.
+ * A series with exact x values is followed by two columns of doubles: their steps, and the values.
  */
+import type { ExactX } from './core-exact-x.ts'
 import { FIELDS, type Columns, type Field } from './core-series.ts'
 
 export { FIELDS }
@@ -19,7 +21,11 @@ export interface SeriesHead {
   width: number
 }
 
-export type Sent = SeriesHead & { columns: Columns }
+export type Sent = SeriesHead & {
+  columns: Columns
+  /** Of the requested axis. In the data of a saved page: this metric's own values, for its use as an axis. */
+  exactX?: ExactX | undefined
+}
 
 export interface MapHead {
   metric: string
@@ -40,7 +46,7 @@ type Form = 'f' | 'd' | number
 type Column = readonly [form: Form, numbers: Float64Array]
 
 interface Head {
-  series: (SeriesHead & { forms?: Form[] })[]
+  series: (SeriesHead & { forms?: Form[]; exactXs?: number })[]
   isPart: boolean
   fields: readonly Field[]
 }
@@ -110,24 +116,29 @@ export function encodeSeries(
   fields: readonly Field[] = FIELDS,
 ): Uint8Array {
   const isExact = fields.includes('last')
-  const series = sent.map(({ run, metric, length, width, columns }) => ({
+  const series = sent.map(({ run, metric, length, width, columns, exactX }) => ({
     run, metric, length, width, ...(isExact && { forms: exactForms(fields.map((field) => columns[field])) }),
+    ...(exactX && { exactXs: exactX.size }),
   }))
-  const columns = sent.flatMap((one, place) =>
-    fields.map((field, at): Column => [series[place]!.forms?.[at] ?? roundedForm(field), one.columns[field]]),
-  )
+  const columns = sent.flatMap(({ columns: own, exactX }, place) => [
+    ...fields.map((field, at): Column => [series[place]!.forms?.[at] ?? roundedForm(field), own[field]]),
+    ...(exactX ? [exactX.keys(), exactX.values()] : []).map((one): Column => ['d', Float64Array.from(one)]),
+  ])
   return pack({ series, isPart, fields } satisfies Head, columns)
 }
 
 export function decodeSeries(buffer: ArrayBuffer): { series: Sent[]; isPart: boolean } {
   const { head, next } = unpack(buffer)
   const { series, isPart, fields } = head as Head
-  const decoded = series.map(({ forms = fields.map(roundedForm), ...one }) => {
+  const decoded = series.map(({ forms = fields.map(roundedForm), exactXs, ...one }): Sent => {
     const read: Float64Array[] = []
     for (const form of forms) read.push(typeof form === 'number' ? read[form]! : next(form, one.length))
     const zeros = new Float64Array(one.length)
     const columns = FIELDS.map((field) => [field, read[fields.indexOf(field)] ?? zeros])
-    return { ...one, columns: Object.fromEntries(columns) as Columns }
+    const sent = { ...one, columns: Object.fromEntries(columns) as Columns }
+    if (exactXs === undefined) return sent
+    const [steps, xs] = [next('d', exactXs), next('d', exactXs)]
+    return { ...sent, exactX: new Map(Array.from(steps, (step, at) => [step, xs[at] ?? NaN])) }
   })
   return { isPart, series: decoded }
 }

@@ -39,7 +39,7 @@ export function marksOf(
     if (at < 0 || (at === 0 && step[0]! > rewind.step)) continue
     const what = isRestart ? 'Restarted and rewound' : 'Rewound'
     const text = `${what} to ${stepsText(axis, rewind.step)}`
-    const x = isByStep ? rewind.step : axisValueAt(axis?.parts ?? [], rewind.step).x
+    const x = isByStep ? rewind.step : axisValueAt(axis?.parts ?? [], rewind.step, axis?.exactX).x
     marks.push({ x: Number.isFinite(x) ? x : xs[at]!, at, kind: 'rewind', text })
   }
   for (const began of restarts) {

@@ -1,4 +1,5 @@
 /** The numbers that a chart prints: exact values, or summaries with their range of steps. Pure. */
+import type { ExactX } from './core-exact-x.ts'
 import type { Columns } from './core-series.ts'
 
 export interface Readout {
@@ -39,8 +40,11 @@ export interface AxisValue {
  * The value of a custom x axis at a step, or at the last step before it.
  *
  * @param parts The axis's series, each ascending by step; later steps first.
+ * @param exactX Takes precedence at its steps.
  */
-export function axisValueAt(parts: readonly Columns[], step: number): AxisValue {
+export function axisValueAt(parts: readonly Columns[], step: number, exactX?: ExactX): AxisValue {
+  const x = exactX?.get(step)
+  if (x !== undefined) return { x, isExact: true }
   const part = parts.find((one) => one.step[0]! <= step)
   if (part === undefined) return { x: NaN, isExact: false }
   let [at, end] = [0, part.step.length - 1]

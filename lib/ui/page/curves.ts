@@ -63,14 +63,14 @@ function within({ xs, columns, approximate = new Set(), ...rest }: Curve, [, fro
 }
 
 /** `by`: parts of the axis's series, later steps first. */
-function curve({ run, columns, length, width }: Sent, axis: string, by: readonly Sent[]): Curve {
+function curve({ run, columns, length, width, exactX }: Sent, axis: string, by: readonly Sent[]): Curve {
   if (axis === 'step') return { run, xs: columns.step, columns, width }
   const began = runs.peek().get(run)?.startedAt ?? columns.time[0]!
   const parts = by.map((part) => part.columns)
   const xAt = (place: number): AxisValue =>
     axis === 'time'
       ? { x: (columns.time[place]! - began) / 1000, isExact: true }
-      : axisValueAt(parts, columns.step[place]!)
+      : axisValueAt(parts, columns.step[place]!, exactX)
   // Times, too, need sorting: a restart without `resume()` logs early steps later.
   const all = Array.from({ length }, (_, place) => ({ place, ...xAt(place) }))
     .filter((one) => Number.isFinite(one.x))
@@ -83,7 +83,7 @@ function curve({ run, columns, length, width }: Sent, axis: string, by: readonly
   return {
     run,
     width,
-    ...(metric !== null && { axis: { metric, parts, isDeclared: isDeclared(axis) } }),
+    ...(metric !== null && { axis: { metric, parts, exactX, isDeclared: isDeclared(axis) } }),
     xs: Float64Array.from(all, (one) => one.x),
     columns: Object.fromEntries(ordered) as Columns,
     approximate: new Set(all.flatMap(({ isExact }, at) => (isExact ? [] : [at]))),

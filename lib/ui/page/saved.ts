@@ -1,5 +1,6 @@
 /** The data of a saved page, as its server gave them. */
 import type { ArtifactAnswers, ArtifactsAsked, Problem } from '../artifacts/types.ts'
+import { exactXOf, singleSteps, xInBuckets } from '../model/core-exact-x.ts'
 import { decodeMap, decodeSeries, type Sent } from '../model/core-frame.ts'
 import { ConsoleLines } from '../model/core-lines.ts'
 import {
@@ -38,7 +39,7 @@ export function saved(): Client {
     hasArtifact: (of) => artifactsKey({ show: 'version', of }) in artifacts,
     runs: async () => (await facts()).runs,
     status: async (run) => known((await facts()).status[run]),
-    async series(runs, { metrics, from, to, most }) {
+    async series(runs, { metrics, x, from, to, most }) {
       const all = await series()
       return {
         isPart: false,
@@ -47,7 +48,10 @@ export function saved(): Client {
             const kept = all.get(seriesKey({ run, metric }))
             if (kept === undefined) return []
             const cut = cutOf(kept, from, to, most)
-            return [{ run, metric, length: cut.columns.step.length, ...cut }]
+            const axis = x === undefined ? undefined : all.get(seriesKey({ run, metric: x }))
+            const exactX = axis && exactXOf(singleSteps(cut.columns), (step) =>
+              axis.exactX?.get(step) ?? xInBuckets(axis.columns, step))
+            return [{ run, metric, length: cut.columns.step.length, ...cut, exactX }]
           }),
         ),
       }

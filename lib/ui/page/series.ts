@@ -7,7 +7,7 @@ import { axisOf, metricOfAxis } from '../model/core-axis.ts'
 import { LINE, type Sent } from '../model/core-frame.ts'
 import type { View } from '../model/core-link.ts'
 import { FIELDS } from '../model/core-series.ts'
-import { loadOfSpan } from '../model/core-span.ts'
+import { loadOfSpan, type Load } from '../model/core-span.ts'
 import type { SeriesAsked } from '../types.ts'
 import { chartedRun, client, news, NEWS_MS, outdatedCheck, view } from './store.ts'
 
@@ -130,28 +130,29 @@ export class Rows {
     const hasTimes = [...axes.values()].includes('time') || lines.some(({ restarts }) => restarts)
     const fields = isMany ? [...LINE, ...(hasTimes ? ['time', 'lastTime'] : [])] : FIELDS
     const load = isOnSpan ? await loadOfSpan(seriesOf, span!, lines, metrics, asked.most) : seriesOf
-    const answer = await load(this.ids, [...new Set([...metrics, ...by])], asked, null, fields)
+    const answer = await loadCharts(load, this.ids, axes, asked, null, fields)
     const before = { ...asked, from: 0, to: asked.from - 1 }
     const earlier =
       by.length > 0 && asked.from > 0 && !isOnSpan ? await seriesOf(this.ids, by, before, null, fields) : null
     const isAlone = rank !== null && !isMany && !client.isSaved
-    const its = isAlone ? await load(this.ids, metrics, asked, rank, fields) : null
+    const its = isAlone ? await loadCharts(load, this.ids, axes, asked, rank, fields) : null
     // Somebody has zoomed on meanwhile: the next answer is on its way.
     if (key !== this.#key) return
     const isPart = answer.isPart || its?.isPart === true || earlier?.isPart === true
     if (isPart) this.soon(answer.isLost ? NEWS_MS : PART_MS)
     if (answer.isLost) return
-    const of = (name: string | null, all = answer.series): Sent[] =>
+    const of = (name: string | null, all: readonly Sent[]): Sent[] =>
       all.filter(({ metric }) => metric === name)
     for (const [metric, axis] of axes) {
       if (request < (this.#answered.get(metric) ?? 0)) continue
       this.#answered.set(metric, request)
       const shown = this.rows(metric)
-      const alone = its?.series.find((one) => one.metric === metric) ?? null
+      const series = answer.byAxis.get(metricOfAxis(axis)) ?? []
+      const alone = its?.byAxis.get(metricOfAxis(axis))?.find((one) => one.metric === metric) ?? null
       shown.value = {
-        runs: of(metric),
+        runs: of(metric, series),
         axis,
-        by: of(metricOfAxis(axis)),
+        by: of(metricOfAxis(axis), series),
         earlier: of(metricOfAxis(axis), earlier?.series ?? []),
         rank: alone?.length === 0 ? null : alone,
         isLoading: isPart && shown.peek().isLoading,
@@ -162,6 +163,32 @@ export class Rows {
 
 const keyOf = ({ x, from, to, span, rank }: View): string =>
   JSON.stringify([x, from, to, span, rank])
+
+/**
+ * One request for each metric that is an axis, and one for the charts by step or time.
+ *
+ * @param axes The axis of each chart.
+ */
+async function loadCharts(
+  load: Load,
+  ids: readonly string[],
+  axes: ReadonlyMap<string, string>,
+  asked: Asked,
+  rank: number | null,
+  fields: readonly string[],
+): Promise<{ byAxis: Map<string | null, readonly Sent[]>; isPart: boolean; isLost: boolean }> {
+  const requests = [...new Set([...axes.values()].map(metricOfAxis))].map(async (x) => {
+    const charts = [...axes].filter(([, axis]) => metricOfAxis(axis) === x).map(([metric]) => metric)
+    const metrics = x === null || rank !== null ? charts : [...new Set([...charts, x])]
+    return { x, ...(await load(ids, metrics, { ...asked, x: x ?? undefined }, rank, fields)) }
+  })
+  const answers = await Promise.all(requests)
+  return {
+    byAxis: new Map(answers.map(({ x, series }) => [x, series])),
+    isPart: answers.some(({ isPart }) => isPart),
+    isLost: answers.some(({ isLost }) => isLost),
+  }
+}
 
 async function seriesOf(
   ids: readonly string[],

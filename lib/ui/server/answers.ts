@@ -320,6 +320,7 @@ const BASES = ['value', 'ratio', 'late'] as const
 function seriesAsked(asked: URLSearchParams): SeriesAsked {
   return {
     metrics: asked.getAll('metric'),
+    x: asked.get('x') ?? undefined,
     rank: orNull(asked, 'rank'),
     from: numberOf(asked, 'from', 0),
     to: numberOf(asked, 'to', Infinity),

@@ -5,6 +5,7 @@ import { redactDocument } from '../../record/redaction.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { assetFile, type AssetFile } from './asset.ts'
 import { RunConsole, tailOf } from './console.ts'
+import { exactXOf, singleSteps, type ExactX } from '../model/core-exact-x.ts'
 import type { RankMap, Sent } from '../model/core-frame.ts'
 import { momentsOf } from '../model/core-moments.ts'
 import type { Basis } from '../model/core-rank-map.ts'
@@ -24,6 +25,7 @@ import type {
   RunsAnswer,
   SeriesAsked,
 } from '../types.ts'
+import { isOfSystem } from './views.ts'
 import { within } from './within.ts'
 
 type Run = ReturnType<RunSource['list']>[number]
@@ -85,7 +87,24 @@ export class RunData {
     const { cuts, isPart } = await this.#of(run).reader.cuts({ ...asked, metrics }, ms)
     const series = cuts.map((cut, at) =>
       ({ run: run.id, metric: metrics[at]!, length: cut.columns.step.length, ...cut }))
-    return { series, isPart }
+    const { x } = asked
+    // The steps of system metrics are estimates, so they have no exact x.
+    if (x === undefined || isOfSystem(x)) return { series, isPart }
+    const steps = series.map(({ metric, columns }) => (isOfSystem(metric) ? [] : singleSteps(columns)))
+    const wanted = new Map([[x, [...new Set(steps.flat())]]])
+    const exact = await this.#of(run).reader.axisValues(wanted, asked, isPart ? 0 : ms)
+    const xAt = (step: number): number | undefined => exact.values.get(x)?.get(step)
+    return {
+      series: series.map((one, at) => ({ ...one, exactX: exactXOf(steps[at] ?? [], xAt) })),
+      isPart: isPart || exact.isPart,
+    }
+  }
+
+  /** See `RunReader.axisValues`. It waits for all of them. */
+  async axisValues(
+    run: Run, wanted: ReadonlyMap<string, readonly number[]>, asked: SeriesAsked,
+  ): Promise<Map<string, ExactX>> {
+    return (await this.#of(run).reader.axisValues(wanted, asked, Infinity)).values
   }
 
   async asset({ id, dir }: Run, sha256: string): Promise<AssetFile | null> {

@@ -7,11 +7,13 @@ import { roleOf } from '../../state/membership/roles.ts'
 import type { Member } from '../../state/model.ts'
 import { columnOf, type Chart } from '../model/core-chart.ts'
 import { StepClock } from '../model/core-clock.ts'
+import type { ExactX } from '../model/core-exact-x.ts'
 import type { RankMap } from '../model/core-frame.ts'
 import type { Reached } from '../model/core-progress.ts'
 import type { Basis } from '../model/core-rank-map.ts'
 import type { Cut } from '../model/core-series.ts'
 import { CLOCK_BUCKETS, PRELOADED_BUCKETS, PRELOADED_METRICS_MAX } from '../limits.ts'
+import { AxisView } from './axis-view.ts'
 import { isExact, leadOf, ProgressView } from './progress.ts'
 import type { RunFollower } from './run-follower.ts'
 import { RunViews } from './run-views.ts'
@@ -109,6 +111,28 @@ export class RunReader {
       return isOfSystem(name) ? this.#onTrainingSteps(cut) : cut
     })
     return { cuts, isPart: !isDone }
+  }
+
+  /**
+   * The exact values of x axes at some steps. After `ms` it returns those that it has, with `isPart`.
+   *
+   * @param wanted The steps, by the metric of the axis.
+   * @param asked The request that the steps are from. Its charts of the axes tell most values.
+   */
+  async axisValues(
+    wanted: ReadonlyMap<string, readonly number[]>, asked: SeriesAsked, ms: number,
+  ): Promise<{ values: Map<string, ExactX>; isPart: boolean }> {
+    const values = new Map<string, ExactX>()
+    const viewOf = (name: string): AxisView =>
+      this.#views.view(JSON.stringify(['axis', name]), () => new AxisView(name))
+    const lookUp = (): (ChartView | AxisView)[] => [...wanted].flatMap(([name, steps]) => {
+      const { whole, detail } = this.#plan(name, { ...asked, rank: null })
+      values.set(name, viewOf(name).lookUp(steps, whole, detail))
+      return [whole, viewOf(name)]
+    })
+    for (const name of wanted.keys()) viewOf(name).trim()
+    const isKnown = lookUp().every(({ isCurrent }) => isCurrent)
+    return { values, isPart: !isKnown && !(await within(ms, this.#views.update(lookUp))) }
   }
 
   async map(metric: string, basis: Basis): Promise<RankMap> {

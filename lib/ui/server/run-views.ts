@@ -11,6 +11,7 @@ import type { StepRange } from '../../query/core-ranges.ts'
 import { HistoryReader, type History } from '../../query/history.ts'
 import type { Family } from '../../state/model.ts'
 import { REPLAY_SLICE, UI_VIEW_UNSEEN_MS } from '../limits.ts'
+import { AxisView } from './axis-view.ts'
 import type { RunFollower, Subscriber } from './run-follower.ts'
 import { metricOf, refresh, type View } from './views.ts'
 
@@ -67,6 +68,7 @@ export class RunViews implements Subscriber {
     const ahead = this.#isReplayed ? this.#onReplay(history) : []
     const needed = [...this.#needs].flatMap((need) => need(history))
     yield* refresh(ledger, history, new Set([...ahead, ...needed]))
+    yield* AxisView.readAxes(ledger, history, [...new Set(needed.filter((one) => one instanceof AxisView))])
     if (!isAtEnd) return
     this.#isReplayed = false
     this.isCaughtUp = true

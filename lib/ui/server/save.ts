@@ -2,20 +2,23 @@
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
-import { SAVED_BUCKETS_MAX, SAVED_COUNTS_MAX, SAVED_LINES_MAX, SERIES_ASKED_MAX } from '../limits.ts'
+import {
+  SAVED_AXIS_VALUES_MAX, SAVED_BUCKETS_MAX, SAVED_COUNTS_MAX, SAVED_LINES_MAX, SERIES_ASKED_MAX,
+} from '../limits.ts'
 import { wallMs } from '../../base/clock.ts'
 import { ownFile } from '../../base/package.ts'
 import { redactDocument } from '../../record/redaction.ts'
 import { savedArtifacts } from '../artifacts/save.ts'
 import { encodeMap, encodeSeries, type Sent } from '../model/core-frame.ts'
 import { thinned } from '../model/core-counts.ts'
-import { USUAL } from '../model/core-link.ts'
+import { USUAL, viewOf } from '../model/core-link.ts'
 import { shownBy } from '../model/core-rank-map.ts'
 import { NO_REPORT } from '../model/core-report.ts'
 import { countsKey, FACTS, mapPart, partId, SERIES, type SavedFacts } from '../model/core-saved.ts'
 import { linkWithLayout } from '../model/core-views.ts'
 import { RunData } from './run-data.ts'
 import type { RunSource } from './run-index.ts'
+import { withAxisValues } from './save-axes.ts'
 import { savedMedia } from './save-media.ts'
 import type { CountsAnswer, FullStatus, LinesAnswer } from '../types.ts'
 
@@ -39,7 +42,7 @@ export async function savedPage(
     const { media, elements } = await savedMedia(data, source.list(), mediaMb)
     const report = { ...NO_REPORT, savedAt: wallMs() }
     const view = link ?? linkWithLayout({ ...USUAL, runs: isOne ? [only.id] : [...opened] }, { report })
-    const page = pageWith(await partsOf(source, data, media), elements, view)
+    const page = pageWith(await partsOf(source, data, media, viewOf(view).x), elements, view)
     return { page, omitted: media.omitted }
   } finally {
     data.close()
@@ -50,6 +53,7 @@ async function partsOf(
   source: RunSource,
   data: RunData,
   media: SavedFacts['media'],
+  chosenAxis: string,
 ): Promise<Map<string, Uint8Array>> {
   let runs = await data.runs(0)
   while (runs.isPart) runs = await data.runs(0)
@@ -85,7 +89,10 @@ async function partsOf(
   if (withArtifacts.length > 0) facts.artifacts = await savedArtifacts(source, withArtifacts)
   const series: Sent[] = []
   for (const run of all) {
-    for (const one of await seriesOf(data, run, namesOf.get(run.id)!, most)) series.push(one)
+    const saved = { series: await seriesOf(data, run, namesOf.get(run.id)!, most), most }
+    const axes = new Set([chosenAxis, ...facts.status[run.id]!.metrics.map(({ stepMetric }) => stepMetric)])
+    const valuesMax = SAVED_AXIS_VALUES_MAX / all.length
+    for (const one of await withAxisValues(data, run, saved, axes, valuesMax)) series.push(one)
   }
   parts.set(SERIES, encodeSeries(series, false))
   // Runs that earlier versions stored were not redacted, and a report is made to be passed on.

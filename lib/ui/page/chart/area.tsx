@@ -170,8 +170,10 @@ function Overlay({
 function OpenStep({ drawing }: { drawing: Drawing }): JSX.Element | null {
   const [[run, , step = NaN] = [], drawn] = [view.value.point ?? undefined, drawing.drawn.value]
   const line = drawn?.scene.lines.find(({ id }) => id === run)
-  const parts = line?.curves[0]?.axis?.parts
-  const onAxis = parts ? axisValueAt(parts, step).x : line?.xs[line.lastSteps.findIndex((one) => one >= step)]
+  const axis = line?.curves[0]?.axis
+  const onAxis = axis
+    ? axisValueAt(axis.parts, step, axis.exactX).x
+    : line?.xs[line.lastSteps.findIndex((one) => one >= step)]
   const x = drawn?.scene.axis === 'step' ? step : onAxis
   if (drawn === null || line === undefined || x === undefined || !(x >= drawn.scene.x[0])) return null
   const { left, top, width, height } = drawn.plot.over.style
