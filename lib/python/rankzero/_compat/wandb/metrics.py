@@ -1,6 +1,6 @@
 """wandb's `define_metric()`, as declarations of a rankzero run."""
 
-from typing import Any, Dict, NamedTuple, Optional, Sequence, Tuple
+from typing import Any, Dict, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
 
 from ...types import Run as OurRun
 from ..shims import say_once
@@ -17,10 +17,17 @@ class Metric(NamedTuple):
     summary: Tuple[str, ...] = ()
     goal: Optional[str] = None
 
+    @property
+    def best(self) -> Optional[str]:
+        return self.goal or next((kind for kind in self.summary if kind in ("min", "max")), None)
+
 
 class Definitions:
-    def __init__(self, run: OurRun) -> None:
+    def __init__(self, run: OurRun, sweep_goals: Optional[Mapping[str, str]] = None) -> None:
         self._run = run
+        self._sweep_goals = sweep_goals or {}
+        """Kept apart from the script's definitions, because they must not change the summary."""
+        self._ranked: Set[str] = set()
         self._metrics: Dict[str, Metric] = {}
         self._dotted: Dict[str, str] = {}
         """wandb's name of each nested metric (`val.loss`), by its name in rankzero (`val/loss`)."""
@@ -41,13 +48,21 @@ class Definitions:
         self._declare(name, metric)
         for nested in list(self._dotted):
             self._declare_nested(nested)
+        for ranked in list(self._ranked):
+            self._declare_goal(ranked)
         return metric
+
+    def declare_sweep_goals(self) -> None:
+        for name in self._sweep_goals:
+            self._declare_goal(name)
 
     def add_nested(self, name: str, path: Sequence[str]) -> None:
         """Applies the definitions that spell the new nested metric `name` with dots."""
         dotted = self._dotted[name] = ".".join(path)
         self._summaries.pop(name, None)
         self._declare_nested(name)
+        if dotted in self._sweep_goals:
+            self._declare_goal(name)
         for metric in list(self._metrics.values()):
             if metric.step_metric == dotted:
                 self._declare(metric.name, metric)
@@ -71,9 +86,16 @@ class Definitions:
         if metric is not None and "." in metric.name:
             self._declare(name, metric)
 
+    def _declare_goal(self, name: str) -> None:
+        """The script's direction wins. It is repeated by name, because a name outranks a glob."""
+        dotted = self._dotted.get(name, name)
+        own = self._find(name) or self._find(dotted)
+        best = (own and own.best) or self._sweep_goals.get(dotted) or self._sweep_goals[name]
+        self._ranked.add(name)
+        self._run.define(name, best=best)
+
     def _declare(self, name: str, metric: Metric) -> None:
-        best = metric.goal or next((kind for kind in metric.summary if kind in ("min", "max")), None)
-        axis = metric.step_metric
+        best, axis = metric.best, metric.step_metric
         if axis is not None and "." in axis:
             axis = next((nested for nested, dotted in list(self._dotted.items()) if dotted == axis), axis)
         if best is not None or axis is not None:

@@ -74,7 +74,7 @@ class Session:
         self._target = target
         self._is_finished = False
         self._pid = os.getpid()
-        self._definitions = Definitions(run)
+        self._definitions = Definitions(run, trial.goals if trial else None)
         self._store = SummaryStore(run, self._definitions)
         self._history = History(
             run, self.starting_step, self._store, self._definitions, partial(media.store, self), is_shared
@@ -131,6 +131,9 @@ class Session:
                 target = target._replace(id=sweeps.trial.run_id) if any(turn) else target
         session = cls(run, target, described, setting_of("mode", options, settings, os.environ) == "shared")
         session._turn = turn
+        # In a run that is continued or joined, this would replace what the script has defined before.
+        if sweeps.trial is not None and (turn.opens or not (turn.resumes or logging_parent())):
+            session._definitions.declare_sweep_goals()
         session._store_labels(setting_of("job_type", options, settings, os.environ))
         if run.resumed:
             session._restore()

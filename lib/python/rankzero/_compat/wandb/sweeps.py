@@ -11,6 +11,7 @@ from ..._base.values import plain
 from .. import searches
 from ..search_space import SearchError, with_integers, with_numbers
 from ..shims import say_once
+from .metrics import GOALS
 from .names import Error
 from .trial import Trial, inherited, variables_of
 
@@ -59,7 +60,7 @@ def run_agent(
         started += 1
         run_id = digest_of(key, str(nth))[:12]
         folder = os.path.abspath(os.path.join(search.folder, "run-" + run_id))
-        running = Trial(key, values, project, run_id, folder, function is not None)
+        running = Trial(key, values, project, run_id, folder, function is not None, _goals_of(search.config))
         if function is None:
             failed += not _run_program(search.config, running)
         else:
@@ -68,6 +69,17 @@ def run_agent(
         if started == failed == FIRST_FAILURES_MAX:
             raise Error("The first %d trials have failed, so the agent stops. See the errors above." % failed)
     return started
+
+
+def _goals_of(config: Mapping[str, Any]) -> Dict[str, str]:
+    metric = config.get("metric")
+    if not isinstance(metric, Mapping) or not metric.get("name"):
+        return {}
+    goal = GOALS.get(str(metric.get("goal") or "minimize").lower())
+    if goal is None:
+        say_once("wandb", "goal: %s" % metric["goal"], "it is ignored: use minimize or maximize")
+        return {}
+    return {str(metric["name"]): goal}
 
 
 def _run_program(config: Mapping[str, Any], running: Trial) -> bool:

@@ -43,6 +43,8 @@ class Trial(NamedTuple):
     run_id: str
     folder: str
     is_function: bool
+    goals: Optional[Dict[str, str]] = None
+    """`min` or `max`, by the name of the metric that the sweep optimizes."""
 
     def mark(self, name: str, text: str = "yes") -> bool:
         """Sets a mark, unless it exists or cannot be written."""
