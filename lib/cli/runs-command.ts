@@ -49,8 +49,8 @@ Columns:
 
 Hyperparameters, metrics and summary values named in --filter or --sort get a column each. Metrics with a
 goal, from run.define(), come first. On a terminal, or if COLUMNS is set, the table is fitted to the width,
-with short IDs and a column for each metric and for each hyperparameter that differs. Long names
-then lose the words that they share; --json has the full names.
+with short IDs and a column for each metric and for each hyperparameter that differs. Names that do
+not fit lose the words that they share; --json has the full names.
 
 Filters (terms that are separated by spaces must all match):
   lr=3e-3  val/acc>0.9     compare with =, !=, <, <=, > or >=; metrics use their summary, best or last value

@@ -5,6 +5,7 @@ import { brief, count, plural } from '../base/terminal.ts'
 import type { LastValue } from '../reader/catalog/core-packed.ts'
 import { flattened } from '../reader/core-filter-fields.ts'
 import { runLabels } from '../reader/core-labels.ts'
+import { scriptFirst } from '../reader/core-metric-order.ts'
 import { differingNames, mergedParams } from '../reader/core-params.ts'
 import type { RunSummary } from '../reader/run-summary.ts'
 import { cutLine, widthOf } from './io/cells.ts'
@@ -87,12 +88,12 @@ export function fittedTable(
   // Names take half of the room, and then whatever no other column uses.
   const half = Math.max(NAME_CHARS_MIN + GAP, Math.floor(room / 2))
   const isLabeled = cellsOf(names) > half || !areDistinct(names.cells)
-  const byId = runLabels(isLabeled ? runs : [])
-  const labels = column('name', ({ run }) => byId.get(run))
-  const nameRoom = Math.min(cellsOf(isLabeled ? labels : names), half)
+  const labelsWithin = labelerOf(isLabeled ? runs : [])
+  const nameRoom = Math.min(cellsOf(isLabeled ? labelsWithin(half) : names), half)
   room -= nameRoom
   const shown = candidates.filter((one) => cellsOf(one) <= room && (room -= cellsOf(one)) >= 0)
-  const all = [...fixed, isLabeled ? labeled(labels, names, nameRoom + room) : names, ...shown]
+  room += nameRoom
+  const all = [...fixed, isLabeled ? labeled(labelsWithin(room), names, room) : names, ...shown]
   const text = table(
     all.map(({ head }) => head),
     runs.map((_, row) => all.map(({ cells }) => cells[row])),
@@ -112,9 +113,9 @@ const cellsOf = ({ head, cells }: Column): number =>
     widthOf(head),
   )
 
-/** In order of first appearance. */
+/** In order of first appearance, with `torch/*` last. */
 const namesIn = (runs: readonly RunSummary[], namesOf: (run: RunSummary) => string[]): string[] =>
-  [...new Set(runs.flatMap(namesOf))].slice(0, CANDIDATES_MAX)
+  scriptFirst([...new Set(runs.flatMap(namesOf))]).slice(0, CANDIDATES_MAX)
 
 function metricColumn(name: string, runs: readonly RunSummary[]): Column & { isDeclared: boolean } {
   const values = runs.map((run): LastValue | undefined => run.metrics.find(({ metric }) => metric === name))
@@ -132,6 +133,18 @@ function shortIds(runs: readonly RunSummary[]): string[] {
 }
 
 const areDistinct = (cells: Cells): boolean => new Set(cells).size === cells.length
+
+/** The labels for a column of a given width. A name is shortened only if it does not fit. */
+function labelerOf(runs: readonly RunSummary[]): (room: number) => Column {
+  const [wholes, shorts] = [runLabels(runs, [], true), runLabels(runs)]
+  return (room) => ({
+    head: 'name',
+    cells: runs.map(({ run }) => {
+      const whole = printable(wholes.get(run) ?? '')
+      return (widthOf(whole) + GAP <= room ? whole : printable(shorts.get(run) ?? '')) || null
+    }),
+  })
+}
 
 /** The full names if they fit after all, or else the labels, cut in the middle unless some become equal. */
 function labeled(labels: Column, names: Column, room: number): Column {

@@ -22,15 +22,20 @@ const joined = (...parts: string[]): string => parts.filter((part) => part !== '
  * hyperparameters that differ, if that is short, or else by the end of the ID.
  *
  * @param chosen The hyperparameters to label all runs by instead.
+ * @param isWhole Whether long names stay whole. Show these labels wherever they fit.
  */
-export function runLabels(runs: readonly Named[], chosen: readonly string[] = []): Map<string, string> {
+export function runLabels(
+  runs: readonly Named[],
+  chosen: readonly string[] = [],
+  isWhole = false,
+): Map<string, string> {
   const labels = new Map(runs.map((run) => [run, run.name]))
   const label = (run: Named): string => labels.get(run) || idOf(run).slice(-6)
   const ambiguous = (): Named[][] => [...groupBy(runs, label).values()].filter(({ length }) => length > 1)
   const relabel = (some: readonly Named[], texts: readonly string[]): void =>
     some.forEach((run, at) => labels.set(run, texts[at] || run.name))
   for (const own of groupBy(runs, ({ project }) => project).values()) {
-    const long = own.filter(({ name }) => name.length > LABEL_CHARS_MAX)
+    const long = own.filter(({ name }) => !isWhole && name.length > LABEL_CHARS_MAX)
     relabel(long, shortened(long.map(({ name }) => name)))
     const unnamed = own.filter(({ name }) => name === '')
     const texts = settingsOf(unnamed, [...mergedParams(unnamed).keys()], true)

@@ -31,12 +31,16 @@ export interface OpenRow {
 }
 
 const CONTROL = /[\x00-\x08\x0b-\x1f\x7f-\x9f]/
-/** One step: a text without controls, an escape sequence (CSI, OSC and its like, others), or one control. */
-const STEP = new RegExp([
-  '[^\\x00-\\x08\\x0a-\\x1f\\x7f-\\x9f]+',
+/** An escape sequence: CSI, OSC and its like, or another. */
+const SEQUENCE = new RegExp([
   '\\x1b\\[[0-?]*[ -/]*[@-~]',
   '\\x1b[\\]PX^_][^\\x07\\x1b]*(?:\\x07|\\x1b\\\\)',
   '\\x1b[ -/]*[0-Z\\\\-~]',
+].join('|'), 'g')
+/** One step: a text without controls, an escape sequence, or one control. */
+const STEP = new RegExp([
+  '[^\\x00-\\x08\\x0a-\\x1f\\x7f-\\x9f]+',
+  SEQUENCE.source,
   '[\\x00-\\x1f\\x7f-\\x9f]',
 ].join('|'), 'g')
 /** The beginning of an escape sequence whose rest has not come yet. */
@@ -206,5 +210,5 @@ function textOf({ text, over }: Row): string {
 
 const linesOf = (rows: readonly Row[]): string[] => rows.filter((row) => !row.given).map(textOf)
 
-/** Without colours. */
-export const uncoloured = (line: string): string => line.replace(/\x1b\[[0-9;:]*m/g, '')
+/** Without colors or other escape sequences, which logged text can have although printed lines do not. */
+export const uncoloured = (line: string): string => line.replace(SEQUENCE, '')

@@ -2,7 +2,14 @@
 import { expect, it } from 'vitest'
 import { stepsText } from '../../lib/ui/model/core-axis.ts'
 import { marksOf } from '../../lib/ui/model/core-marks.ts'
-import { edgeAt, hitsOf, narrowed, placeOfEdge, type Steps } from '../../lib/ui/model/core-pointer.ts'
+import {
+  edgeAt,
+  hitsOf,
+  narrowed,
+  nonFiniteStarts,
+  placeOfEdge,
+  type Steps,
+} from '../../lib/ui/model/core-pointer.ts'
 import { type Columns, cutOf, newColumns } from '../../lib/ui/model/core-series.ts'
 import { changesOf, differingRank, noiseBefore, outlierFirst } from '../../lib/ui/model/core-step.ts'
 import { random } from '../scenario/harness.ts'
@@ -87,4 +94,18 @@ it('labels steps and places a rewind by the axis, also between the rows of a spa
   const curve = { axis, xs: Float64Array.of(0, 4000), columns: columnsOf([[1], [1]], 4) }
   const run = { metrics: [], rewinds: [{ role: 'a', at: 1, step: 1 }] }
   expect(marksOf(run, 'loss', curve, false)).toMatchObject([{ x: 1000, text: 'Rewound to tokens 1,000' }])
+})
+
+it.each([
+  ['..NNNNNN', 8, 0, [2]],
+  ['N.NN..N.', 8, 0, [0, 2, 6]],
+  ['........', 8, 0, []],
+  ['..NNNNNN', 8, 5, [5]],
+  ['...NNNNN', 4, 0, [1]],
+  ['N.N.N...', 4, 0, [0, 1, 2]],
+])('a stretch of NaN has one marker: %s as %d points, shown from %d', (rows, most, first, marked) => {
+  const all = columnsOf(Array.from(rows, (row) => [row === 'N' ? NaN : 1]))
+  const { columns } = cutOf({ columns: all, length: rows.length, width: 1 }, 0, Infinity, most, 0)
+  expect(columns.odd.length).toBe(most)
+  expect(nonFiniteStarts(columns, (at) => at >= first)).toEqual(marked)
 })

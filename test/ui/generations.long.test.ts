@@ -83,10 +83,9 @@ async function expectGenerations(page: Page): Promise<void> {
   const cells = table.locator('tbody tr').nth(1).locator('td')
   await cells.first().waitFor()
   const labels = page.locator('.of-table .tile-run')
-  expect(await labels.allTextContents()).toEqual(['…cfg4.0', '…cfg1.5'])
-  expect(await labels.evaluateAll((all) => all.map((one) => one.getAttribute('title')))).toEqual(
-    ['cfg4.0', 'cfg1.5'].map((end) => `dit-xl-2-imagenet256-rectified-flow-${end}`),
-  )
+  const names = ['cfg4.0', 'cfg1.5'].map((end) => `dit-xl-2-imagenet256-rectified-flow-${end}`)
+  await expect.poll(() => labels.allTextContents()).toEqual(names)
+  expect(await labels.evaluateAll((all) => all.map((one) => one.getAttribute('title')))).toEqual(names)
   expect((await cells.allTextContents()).slice(0, 3)).toEqual(['12345678902', 'Question 1?', '200.1'])
   expect((await cells.last().boundingBox())!.width).toBeGreaterThan(600)
   await table.getByRole('searchbox').fill('ANSWER 17 at')

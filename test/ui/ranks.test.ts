@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import { describe, expect, it, test } from 'vitest'
 import { StepClock } from '../../lib/ui/model/core-clock.ts'
-import { inSight } from '../../lib/ui/model/core-list.ts'
+import { inSight, mostCommonFirst } from '../../lib/ui/model/core-list.ts'
 import { RankMapBuilder, shownBy, slowSince } from '../../lib/ui/model/core-rank-map.ts'
 import type { RankMap } from '../../lib/ui/model/core-frame.ts'
 
@@ -51,6 +51,12 @@ test('a clock knows the step of a time, and the time of a step, whatever was log
     expect(clock.stepAt(1000 + step * 10)).toBeCloseTo(step, 3)
   }
   expect([clock.stepAt(0), clock.timeAt(1e9)]).toEqual([0, 1000 + 49_990 * 10])
+})
+
+test("the script's metrics come before torch/*, also if fewer runs have them", () => {
+  expect(inSight(['torch/loss', 'torch/lr', 'lr', 'val/acc'])).toEqual(
+    ['val/acc', 'lr', 'torch/loss', 'torch/lr'])
+  expect(mostCommonFirst(new Map([['torch/loss', 9], ['lr', 1]]))).toEqual(['lr', 'torch/loss'])
 })
 
 test('losses come first, then scores, and times and rates last', () => {

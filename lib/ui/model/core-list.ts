@@ -1,12 +1,14 @@
 /** The order in which metrics are shown. Pure. */
+import { scriptFirst } from '../../reader/core-metric-order.ts'
 import type { RunLine } from '../types.ts'
 import { sortNaturally } from './core-search.ts'
 
 export const METRIC = 'metric:'
 const HIGHER = /acc|reward|return|f1|auc|score|bleu|rouge|iou|recall|precision|r2/i
 
-/** What people look at first comes first: losses, then scores, then the rest, and times and rates last. */
-export const inSight = (names: Iterable<string>): string[] => sortNaturally(names, (name) => -weightOf(name))
+/** Losses, then scores, then the rest, then times and rates. Automatic metrics follow the script's. */
+export const inSight = (names: Iterable<string>): string[] =>
+  scriptFirst(sortNaturally(names, (name) => -weightOf(name)))
 
 const WEIGHTS = 4
 
@@ -30,4 +32,4 @@ export function commonMetrics(runs: readonly RunLine[], most: number): string[] 
 
 /** `counts`: how many runs have each metric. */
 export const mostCommonFirst = (counts: ReadonlyMap<string, number>): string[] =>
-  sortNaturally(counts.keys(), (name) => WEIGHTS * counts.get(name)! - weightOf(name))
+  scriptFirst(sortNaturally(counts.keys(), (name) => WEIGHTS * counts.get(name)! - weightOf(name)))

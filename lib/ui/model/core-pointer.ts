@@ -61,6 +61,19 @@ export function hitsOf(
   return hits.sort((a, b) => a.distance - b.distance)
 }
 
+/** The shown points that get a marker: the first of each stretch of NaN or infinite values. */
+export function nonFiniteStarts({ odd, rows, last }: Columns, isShown: (at: number) => boolean): number[] {
+  const starts: number[] = []
+  let isInStretch = false
+  for (const [at, count] of odd.entries()) {
+    const isOdd = count > 0 && isShown(at)
+    if (isOdd && !isInStretch) starts.push(at)
+    // A point can cover many rows, and its stretch may have ended among them.
+    isInStretch = isOdd && (count >= (rows[at] ?? 0) || !Number.isFinite(last[at]))
+  }
+  return starts
+}
+
 /** The upper edge of a point's band if `value` is above the line between its neighbors, or else the lower. */
 export function edgeAt({ ys, raw, band }: Shape, columns: Columns, at: number, value: number): Edge {
   const means = raw ?? ys

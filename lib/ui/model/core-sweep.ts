@@ -1,5 +1,6 @@
 /** What the Sweep page shows of a set of runs. Pure. */
 import { fieldOf, flattened, namesOf, partsOf } from '../../reader/core-filter-fields.ts'
+import { scriptFirst } from '../../reader/core-metric-order.ts'
 import { bestOf, declaredMetrics, kindLabel, type Goal } from './core-best.ts'
 import { isSeed, mergedParams, paramOf } from './core-groups.ts'
 import { importanceOf, type Importance } from './core-importance.ts'
@@ -43,9 +44,9 @@ export function targetsOf(runs: readonly RunLine[]): { declared: string[]; other
   const isHeldOut = (name: string): number =>
     Number(/(^|[^a-z])(val(id(ation)?)?|eval)([^a-z]|$)/i.test(name))
   const columns = (names: string[]): string[] =>
-    names
-      .sort((a, b) => counts.get(b)! - counts.get(a)! || isHeldOut(b) - isHeldOut(a))
-      .map((name) => `metric:${name}`)
+    scriptFirst(names.sort((a, b) => counts.get(b)! - counts.get(a)! || isHeldOut(b) - isHeldOut(a))).map(
+      (name) => `metric:${name}`,
+    )
   const summaries = [...namesOf(runs, 'summary')]
     .filter((name) => runs.some(({ summary }) => typeof flattened(summary).get(name) === 'number'))
     .map((name) => `summary:${name}`)

@@ -4,6 +4,7 @@ import type { JSX } from 'preact'
 import { runLabels } from '../../reader/core-labels.ts'
 import type { RunLine } from '../types.ts'
 import { highlightedRun } from './highlight.ts'
+import { widestOf } from './ruler.ts'
 import { filteredRuns, runs, view } from './store.ts'
 
 /** Characters at the end of a name that stay when it is cut. Seeds and variants are usually there. */
@@ -24,7 +25,7 @@ const labelKey = computed(() => JSON.stringify(view.value.labelBy))
 export const labelBy = computed(() => JSON.parse(labelKey.value) as string[])
 
 // Most updates of live runs change no label.
-export const labels = computed(() => {
+const labels = computed(() => {
   const [now, before] = [filteredRuns.value, labeled.runs]
   const by = labelKey.value
   const isSame =
@@ -36,11 +37,31 @@ export const labels = computed(() => {
 /** What tells a run from the other listed runs. */
 export const labelOfRun = (id: string): string => labels.value.get(id) ?? nameOfRun(id)
 
+const wholeLabels = computed(() => {
+  // Depending on `labels` skips the updates that change none.
+  const short = labels.value
+  return short.size === 0 ? short : runLabels(labeled.runs, labelBy.peek(), true)
+})
+
+/** A run's label with its whole name, for text that can wrap. */
+export const wholeLabelOfRun = (id: string): string => wholeLabels.value.get(id) ?? nameOfRun(id)
+
+/**
+ * A run's label with its whole name if that fits, or else `short`.
+ *
+ * @param room The available width in pixels.
+ * @param font The weight and size of the text.
+ */
+export function labelWithin(id: string, room: number, font = '500 13px', short = labelOfRun(id)): string {
+  const whole = wholeLabels.value.get(id) ?? short
+  return whole === short || widestOf([whole], `${font} system-ui, sans-serif`) <= room ? whole : short
+}
+
 export const nameOfRun = (id: string): string => runs.value.get(id)?.name || id
 
 /** The accessible name of a link to a run. Speech control needs the visible label in it. */
-export const spokenNameOf = (run: RunLine): string =>
-  [...new Set([labelOfRun(run.id), nameOf(run)])].join(', ')
+export const spokenNameOf = (run: RunLine, room: number): string =>
+  [...new Set([labelWithin(run.id, room), nameOf(run)])].join(', ')
 
 /** One line of text that is cut in the middle if it does not fit. */
 export function MiddleCut({ text }: { text: string }): JSX.Element {
@@ -57,7 +78,12 @@ export function MiddleCut({ text }: { text: string }): JSX.Element {
   )
 }
 
-export const RunName = ({ run }: { run: RunLine }): JSX.Element => <MiddleCut text={labelOfRun(run.id)} />
+/** The room for a name in the heading of a table column, which grows with its text. */
+const HEADING_PX = 280
+
+export const RunName = ({ run, room = HEADING_PX }: { run: RunLine; room?: number }): JSX.Element => (
+  <MiddleCut text={labelWithin(run.id, room)} />
+)
 
 export function clearHighlight(): void {
   highlightedRun.value = undefined

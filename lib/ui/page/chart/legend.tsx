@@ -8,7 +8,7 @@ import { type Curve, declaredOf, newestPlace } from '../curves.ts'
 import { EndMark } from '../end-mark.tsx'
 import { Icon } from '../icon.tsx'
 import type { Scene } from '../plot.ts'
-import { highlighting, MiddleCut, nameOfRun } from '../run-name.tsx'
+import { highlighting, labelWithin, MiddleCut, nameOfRun } from '../run-name.tsx'
 import { chartedRun, runs as runsById, sort } from '../store.ts'
 import { count, formatValue } from '../words.ts'
 import { RANK_LINE, type Line } from './lines.ts'
@@ -18,6 +18,8 @@ import { Swatch } from './swatch.tsx'
 export const VALUES_MAX = 3
 /** Beyond as many entries as there are line styles, only hovering tells lines apart. */
 const ENTRIES_MAX = 40
+/** What an entry has beside its label: the swatch, marks and gaps, and the last value with the status. */
+const [MARKS_PX, VALUE_PX] = [50, 100]
 
 function lastOf(curve: Curve | undefined): { value: number; step: number } {
   const at = curve === undefined ? 0 : newestPlace(curve)
@@ -75,6 +77,7 @@ interface Props {
 }
 
 export function Legend({ scene, isComparison, showAll }: Props): JSX.Element | null {
+  const [width, setWidth] = useState(0)
   const lines = scene.lines.filter(({ id }) => id !== RANK_LINE)
   const isOverlay = scene.metrics.length > 1
   const runs = [...new Map(lines.map((line) => [line.id, line])).values()]
@@ -82,8 +85,10 @@ export function Legend({ scene, isComparison, showAll }: Props): JSX.Element | n
   if (lines.length === 0 || !(namesRuns || isOverlay)) return null
   const leader = isOverlay || runs.length <= VALUES_MAX ? undefined : leaderOf(runs, scene.metric)
   const hasValues = !isOverlay && runs.length <= VALUES_MAX
+  const perRow = Math.ceil((runs.length + (isOverlay ? scene.metrics.length : 0)) / 2)
+  const room = width / perRow - MARKS_PX - (hasValues ? VALUE_PX : 0)
   return (
-    <TwoLines omitted={Math.max(0, runs.length - ENTRIES_MAX)} showAll={showAll}>
+    <TwoLines omitted={Math.max(0, runs.length - ENTRIES_MAX)} showAll={showAll} onWidth={setWidth}>
       {isOverlay && <MetricEntries metrics={scene.metrics} lines={lines} isOneRun={runs.length === 1} />}
       {namesRuns &&
         inListOrder(runs)
@@ -100,7 +105,7 @@ export function Legend({ scene, isComparison, showAll }: Props): JSX.Element | n
               {!(isOverlay && runs.length === 1) && (
                 <Swatch line={isOverlay ? { ...line, dash: [] } : line} />
               )}
-              <MiddleCut text={line.shortName ?? line.name} />
+              <MiddleCut text={line.shortName ?? labelWithin(line.id, room, '600 11px', line.name)} />
               {line.isBaseline && (
                 <span title="Baseline">
                   <Icon name="flag" />
@@ -122,6 +127,7 @@ export function Legend({ scene, isComparison, showAll }: Props): JSX.Element | n
 function TwoLines(props: {
   omitted: number
   showAll: Props['showAll']
+  onWidth: (width: number) => void
   children: ComponentChildren
 }): JSX.Element {
   const list = useRef<HTMLDivElement>(null)
@@ -130,6 +136,7 @@ function TwoLines(props: {
     const box = list.current
     if (box === null) return undefined
     const observer = new ResizeObserver(() => {
+      props.onWidth(box.parentElement?.clientWidth ?? 0)
       const { bottom } = box.getBoundingClientRect()
       setHidden([...box.children].filter((entry) => entry.getBoundingClientRect().top > bottom - 1).length)
     })

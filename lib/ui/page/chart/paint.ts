@@ -1,5 +1,6 @@
 /** Paints lines, bands and markers inside uPlot's axes. Each line has its own x values. */
 import type uPlot from 'uplot'
+import { nonFiniteStarts } from '../../model/core-pointer.ts'
 import { exitsOf } from '../../model/core-scale.ts'
 import { RANK_LINE, styleOf, type Line } from './lines.ts'
 
@@ -200,15 +201,15 @@ function paintMarks(plot: uPlot, lines: readonly Line[], width: number, foot: nu
   }
 }
 
-/** Marks NaN and infinite values on the x axis, so that they are not mistaken for a gap. */
+/** Marks each stretch of NaN or infinite values on the x axis, so that it is not mistaken for a gap. */
 function paintNonFinite(plot: uPlot, lines: readonly Line[], width: number, foot: number): void {
   const { ctx } = plot
   ctx.fillStyle = styleOf('--bad')
   ctx.beginPath()
   for (const { xs, columns } of lines.flatMap(({ curves }) => curves)) {
-    for (const [at, x] of xs.entries()) {
-      const left = columns.odd[at] === 0 ? -1 : plot.valToPos(x, 'x')
-      if (left <= -1 || left >= width + 1) continue
+    const leftOf = (at: number): number => plot.valToPos(xs[at] ?? NaN, 'x')
+    const isShown = (at: number): boolean => leftOf(at) > -1 && leftOf(at) < width + 1
+    for (const left of nonFiniteStarts(columns, isShown).map(leftOf)) {
       ctx.moveTo(left - MARK_PX, foot)
       ctx.lineTo(left + MARK_PX, foot)
       ctx.lineTo(left, foot - 1.6 * MARK_PX)

@@ -6,7 +6,7 @@ import { readoutAt } from '../../model/core-readout.ts'
 import { hasExactSteps } from '../curves.ts'
 import type { Drawn } from '../drawing.ts'
 import type { Scene } from '../plot.ts'
-import { MiddleCut } from '../run-name.tsx'
+import { labelWithin, MiddleCut } from '../run-name.tsx'
 import { count, formatDuration, formatValue } from '../words.ts'
 import { canInspect, readingsAt, type Reading } from './pointer.ts'
 import { Swatch } from './swatch.tsx'
@@ -179,7 +179,7 @@ function Row(props: { reading: Reading; isNear: boolean; layout: Layout }): JSX.
         <span>
           <Swatch line={line} />
           <span class="name">
-            <MiddleCut text={layout.hasName ? line.name : line.metric} />
+            <MiddleCut text={layout.hasName ? nameIn(line) : line.metric} />
           </span>
           {group === null && odd[at]! > 0 && <em>{`${count(odd[at]!)} NaN or Inf`}</em>}
         </span>
@@ -227,3 +227,8 @@ function Ranks({ reading }: { reading: Reading }): JSX.Element | null {
   ].filter(Boolean)
   return notes.length === 0 ? null : <p class="tooltip-ranks">{notes.join(' · ')}</p>
 }
+
+/** As in charts.css, less the cell's padding. */
+const NAME_PX = 228
+const nameIn = ({ id, name, group }: Line): string =>
+  group === null ? labelWithin(id, NAME_PX, '600 12px', name) : name

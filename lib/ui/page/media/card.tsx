@@ -3,7 +3,8 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { isLinePlot, NO_STEP, stemOf, type MediaCard, type MediaFile } from '../../model/core-media.ts'
 import { colourOfRun } from '../run-colours.ts'
-import { labelOfRun, MiddleCut, nameOfRun } from '../run-name.tsx'
+import { labelWithin, MiddleCut, nameOfRun } from '../run-name.tsx'
+import { useWidth } from '../sweep/parts.tsx'
 import type { StepLabels } from '../step/labels.tsx'
 import { client, runs } from '../store.ts'
 import { count } from '../words.ts'
@@ -50,12 +51,7 @@ function Tile({ run, file, namesRun, labels }: TileProps): JSX.Element {
   const label = [stemOf(file?.name ?? ''), ...(namesRun ? [nameOfRun(run)] : []), ...origin].join(' · ')
   return (
     <figure class="tile" data-run={run}>
-      {namesRun && (
-        <div class="tile-run" title={nameOfRun(run)}>
-          <span class="colour" style={{ background: colourOfRun(run) }} />
-          <MiddleCut text={labelOfRun(run)} />
-        </div>
-      )}
+      {namesRun && <TileRun run={run} />}
       {file === null ? (
         <p class="media-absent">Nothing up to this step</p>
       ) : (
@@ -104,5 +100,17 @@ export function Card(props: { card: MediaCard; namesRuns: boolean; labels: StepL
         </div>
       )}
     </article>
+  )
+}
+
+const SWATCH_PX = 20
+
+function TileRun({ run }: { run: string }): JSX.Element {
+  const [box, width] = useWidth()
+  return (
+    <div class="tile-run" title={nameOfRun(run)} ref={box}>
+      <span class="colour" style={{ background: colourOfRun(run) }} />
+      <MiddleCut text={labelWithin(run, width - SWATCH_PX, '12px')} />
+    </div>
   )
 }

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import { ROW_STEPS_SHOWN, TABLE_BYTES_MAX, TABLE_COLUMNS_SHOWN, TABLE_ROWS_SHOWN } from '../../limits.ts'
 import { keyColumnOf, tableOf, type MediaTable } from '../../model/core-media-table.ts'
 import { NO_STEP, stemOf, type MediaFile } from '../../model/core-media.ts'
-import { labelOfRun } from '../run-name.tsx'
+import { wholeLabelOfRun } from '../run-name.tsx'
 import { SidePanel, useLoaded } from '../side-panel.tsx'
 import { useStepLabels } from '../step/labels.tsx'
 import { client } from '../store.ts'
@@ -33,7 +33,7 @@ export function RowPanel({ table, row }: { table: OpenTable; row: readonly strin
     step === NO_STEP ? 'No step' : labels.text({ run, step }, 'Step')
   const key = { name: head[column] ?? '', text: row[column] ?? '' }
   return (
-    <SidePanel title={`Row of ${stemOf(file.name)}`} subject={`${labelOfRun(run)} · ${stepText(file)}`}>
+    <SidePanel title={`Row of ${stemOf(file.name)}`} subject={`${wholeLabelOfRun(run)} · ${stepText(file)}`}>
       <section aria-label="Cells">
         <Cells table={table} row={row} />
       </section>

@@ -11,7 +11,7 @@ import { Menu } from '../menu.tsx'
 import { preference } from '../preferences.ts'
 import { errorText } from '../request.ts'
 import { colourOfRun, dashOfRun, styleOfGroup } from '../run-colours.ts'
-import { labelOfRun, nameOfRun } from '../run-name.tsx'
+import { labelOfRun, nameOfRun, wholeLabelOfRun } from '../run-name.tsx'
 import { useStepLabels } from '../step/labels.tsx'
 import { count } from '../words.ts'
 import { PlotLegend, Points } from './plot.tsx'
@@ -67,7 +67,7 @@ export function SharedPlot({ card, namesRuns }: { card: MediaCard; namesRuns: bo
         ({ run, data }, at) =>
           typeof data === 'string' && (
             <p class="dim" key={at}>
-              {labelOfRun(run)} is not drawn, because {data}.
+              {wholeLabelOfRun(run)} is not drawn, because {data}.
             </p>
           ),
       )}

@@ -10,7 +10,7 @@ import type { Moment, RankValue } from '../../types.ts'
 import { capitalized } from '../all-ranks/text.ts'
 import { useLineLabels } from '../console.tsx'
 import { Link } from '../link.tsx'
-import { labelOfRun, nameOfRun } from '../run-name.tsx'
+import { nameOfRun, wholeLabelOfRun } from '../run-name.tsx'
 import { openPanel, SidePanel, useLoaded } from '../side-panel.tsx'
 import {
   allMetrics,
@@ -61,7 +61,7 @@ function StepPanel({ point }: { point: Point }): JSX.Element {
   const subject = (
     <>
       <Link to={{ runs: [run] }} title={nameOfRun(run)}>
-        {labelOfRun(run)}
+        {wholeLabelOfRun(run)}
       </Link>{' '}
       · {metric} {spot && <b title={String(spot.value)}>{formatValue(spot.value, metric)}</b>}
       {spot?.axis && <small> · {stepsText(null, spot.step, spot.lastStep)}</small>}

@@ -38,6 +38,7 @@ import {
   spreadLabel,
   Star,
 } from './values.tsx'
+import { nameRoom } from './widths.ts'
 
 const NUMERIC_FIELDS = new Set(['startedAt', 'durationMs', 'ranks', 'points'])
 const alignmentOf = (column: string): string =>
@@ -218,12 +219,12 @@ export function RunRow({ run, index, isCurrent }: RowProps & { run: RunLine }): 
           <Selector runs={[run]} label={`Select ${id}`} />
           <i class="colour" style={{ background: colourOfRun(id) }} />
           <a
-            aria-label={spokenNameOf(run)}
+            aria-label={spokenNameOf(run, nameRoom.value)}
             href={`#/run/${encodeURIComponent(id)}`}
             title={`${nameOf(run)} (${id})`}
             onClick={open}
           >
-            <RunName run={run} />
+            <RunName run={run} room={nameRoom.value} />
           </a>
           <small class="spacer">
             {isBaseline

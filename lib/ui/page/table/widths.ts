@@ -1,12 +1,12 @@
 /** The run table's column widths. They follow the data: the rendered rows would shift them on scroll. */
-import { computed } from '@preact/signals'
+import { computed, signal } from '@preact/signals'
 import { greatest } from '../../../base/extremes.ts'
 import { partsOf } from '../../../reader/core-filter-fields.ts'
 import { differenceOf } from '../../model/core-baseline.ts'
 import { shownValue, unfinishedStatus } from '../../model/core-best.ts'
 import { cellOf, isAveraged, statisticsOf, type TableColumn } from '../../model/core-run-table.ts'
 import { widestOf } from '../ruler.ts'
-import { labelOfRun } from '../run-name.tsx'
+import { labelWithin } from '../run-name.tsx'
 import { baselineRun, filteredRuns } from '../store.ts'
 import { formatValue } from '../words.ts'
 import { columns, groups, winners } from './state.ts'
@@ -76,10 +76,28 @@ function widthOf({ id, title }: TableColumn): number {
   return PADDING_PX + Math.max(textWidth(texts, id === 'verdict' ? 56 : 24), ofNumbers)
 }
 
+/** The first column also has a checkbox, a color, the end of the run ID and the baseline button. */
+const NAME_CONTROLS_PX = 152 + PADDING_PX
+/** The page's margins and the column of actions. */
+const MARGINS_PX = 100
+const NAME_CHARS = 36
+
+const windowWidth = signal(innerWidth)
+addEventListener('resize', () => (windowWidth.value = innerWidth))
+
+const columnWidths = computed(() => columns.value.map(widthOf))
+
+/** The width in pixels that a whole name may take: a share of the window, or what the other columns leave. */
+export const nameRoom = computed(() => {
+  const taken = columnWidths.value.reduce((sum, width) => sum + width, NAME_CONTROLS_PX + MARGINS_PX)
+  return Math.max(NAME_CHARS * CHARACTER_PX, windowWidth.value / 4, windowWidth.value - taken)
+})
+
 /** The width in pixels of the name column, and then of each of `columns`. */
 export const widths = computed(() => {
-  const names = filteredRuns.value.slice(0, SAMPLED_RUNS).map((run) => labelOfRun(run.id))
+  const names = filteredRuns.value.slice(0, SAMPLED_RUNS).map(({ id }) => labelWithin(id, nameRoom.value))
   const labels = groups.value.slice(0, SAMPLED_RUNS).map(({ shortLabel }) => shortLabel)
-  // The first column also has a checkbox, a colour, the end of the run ID and the baseline button.
-  return [152 + PADDING_PX + textWidth(['Name ↓', ...names, ...labels], 36), ...columns.value.map(widthOf)]
+  const measured = Math.min(nameRoom.value, widestOf(names, '500 13px system-ui, sans-serif'))
+  const estimated = textWidth(['Name ↓', ...names, ...labels], NAME_CHARS)
+  return [NAME_CONTROLS_PX + Math.max(Math.ceil(measured), estimated), ...columnWidths.value]
 })

@@ -3,7 +3,8 @@ import { computed, signal } from '@preact/signals'
 import type { JSX, TargetedPointerEvent } from 'preact'
 import { preference } from '../preferences.ts'
 import { widestOf } from '../ruler.ts'
-import { labels } from '../run-name.tsx'
+import { labelWithin } from '../run-name.tsx'
+import { filteredRuns } from '../store.ts'
 
 const [LEAST_PX, DEFAULT_PX, MOST_PX, KEY_STEP_PX] = [220, 280, 720, 20]
 
@@ -11,7 +12,9 @@ const [LEAST_PX, DEFAULT_PX, MOST_PX, KEY_STEP_PX] = [220, 280, 720, 20]
 const [CONTROLS_PX, FITTED_PX_MAX, LABELS_MEASURED] = [120, 400, 100]
 
 const fitted = computed(() => {
-  const widest = widestOf([...labels.value.values()].slice(0, LABELS_MEASURED), '500 13px system-ui')
+  const measured = filteredRuns.value.slice(0, LABELS_MEASURED)
+  const labels = measured.map(({ id }) => labelWithin(id, FITTED_PX_MAX - CONTROLS_PX))
+  const widest = Math.ceil(widestOf(labels, '500 13px system-ui'))
   return Math.max(DEFAULT_PX, Math.min(FITTED_PX_MAX, widest + CONTROLS_PX))
 })
 /** 0: as wide as the labels need. */
@@ -21,6 +24,9 @@ const dragged = signal<number | null>(null)
 const bounded = (width: number): number => Math.round(Math.min(MOST_PX, Math.max(LEAST_PX, width)))
 
 export const sidebarWidth = computed(() => bounded(dragged.value ?? (stored.value || fitted.value)))
+
+/** The width in pixels that a row has for its label. */
+export const labelRoom = computed(() => sidebarWidth.value - CONTROLS_PX)
 
 function store(width: number): void {
   stored.value = bounded(width)

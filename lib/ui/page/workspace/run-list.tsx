@@ -20,6 +20,7 @@ import {
   RunName,
   spokenNameOf,
 } from '../run-name.tsx'
+import { labelRoom } from './resizer.tsx'
 import { baselineRun, filteredRuns, isLoaded, showRuns, sort, toggleRun } from '../store.ts'
 import { collapsed, toggleGroup } from '../table/state.ts'
 import { paramLabel } from '../table/values.tsx'
@@ -214,10 +215,10 @@ function RunRow(
           class="run-name"
           to={{ runs: [run.id] }}
           title={`${titleOf(run)}\n${run.id}`}
-          aria-label={spokenNameOf(run)}
+          aria-label={spokenNameOf(run, labelRoom.value)}
           tabIndex={tabIndex}
         >
-          <RunName run={run} />
+          <RunName run={run} room={labelRoom.value} />
         </Link>
         <Facts run={run} />
       </div>
