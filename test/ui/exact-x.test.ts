@@ -35,7 +35,7 @@ const ZOOMS = [
   [190, 700],
   [290, 295],
 ] as const
-const ASKED = { metrics: ['val', 'axis'], from: 0, to: Infinity, most: 16, smoothing: 0, rank: null }
+const ASKED = { metrics: ['val', 'axis'], from: 0, to: Infinity, most: 16, rank: null }
 const unused = (): never => {
   throw new Error('charts need no status')
 }

@@ -31,7 +31,7 @@ export async function withAxisValues(
     if (missing.length > 0) wanted.push([metric, missing])
     room -= missing.length
   }
-  const asked = { metrics: [], from: 0, to: Infinity, most: saved.most, smoothing: 0, rank: null }
+  const asked = { metrics: [], from: 0, to: Infinity, most: saved.most, rank: null }
   const exact = new Map<string, Sent['exactX']>()
   for (let from = 0; from < wanted.length; from += SERIES_ASKED_MAX) {
     const batch = new Map(wanted.slice(from, from + SERIES_ASKED_MAX))
