@@ -60,3 +60,14 @@ export function covering(ranges: readonly StepRange[], most: number): StepRange[
   gaps.sort((a, b) => b[1] - b[0] - (a[1] - a[0]))
   return union([...all, ...gaps.slice(most - 1)])
 }
+
+/** The index of the last step that is at most `step`, or -1. */
+export function lastAtMost(steps: ArrayLike<number>, step: number): number {
+  let [low, high] = [0, steps.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (steps[middle]! <= step) low = middle + 1
+    else high = middle
+  }
+  return low - 1
+}

@@ -105,7 +105,7 @@ it.each([
   ['N.N.N...', 4, 0, [0, 1, 2]],
 ])('a stretch of NaN has one marker: %s as %d points, shown from %d', (rows, most, first, marked) => {
   const all = columnsOf(Array.from(rows, (row) => [row === 'N' ? NaN : 1]))
-  const { columns } = cutOf({ columns: all, length: rows.length, width: 1 }, 0, Infinity, most, 0)
+  const { columns } = cutOf({ columns: all, length: rows.length, width: 1 }, 0, Infinity, most)
   expect(columns.odd.length).toBe(most)
   expect(nonFiniteStarts(columns, (at) => at >= first)).toEqual(marked)
 })

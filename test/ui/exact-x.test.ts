@@ -113,7 +113,7 @@ it.each(Object.entries(AXES))('serves the exported x on %s, while the run change
     () => train(250, 900, 0.25),
   ]
   for (const change of changes) {
-    await change()
+    change()
     const rows = exported()
     for (const [from, to] of ZOOMS) {
       for (const rank of [null, 1]) {

@@ -5,6 +5,7 @@ import { valueOf } from '../../state/rows/mesh.ts'
 import type { Metrics } from '../../state/metrics.ts'
 import type { Metric } from '../../state/model.ts'
 import { reduce } from '../../state/rows/reduce.ts'
+import { lastAtMost } from '../core-ranges.ts'
 import { AXIS_VALUES_KEPT } from '../limits.ts'
 
 /** Closed rows of one axis, by ascending step. NaN means that the value is unknown from this step on. */
@@ -13,17 +14,6 @@ export interface AxisTrack {
   values: number[]
   /** The length at which old values are dropped next. */
   pruneAt: number
-}
-
-/** The index of the last step that is at most `step`, or -1. */
-export function lastAtMost(steps: ArrayLike<number>, step: number): number {
-  let [low, high] = [0, steps.length]
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (steps[middle]! <= step) low = middle + 1
-    else high = middle
-  }
-  return low - 1
 }
 
 export class AxisValues {

@@ -1,7 +1,7 @@
 /** Adds the x of each row or point to tables: the value of its metric's declared axis. */
 import { RankzeroError } from '../../base/errors.ts'
 import type { Metric } from '../../state/model.ts'
-import { lastAtMost } from './core-axis-values.ts'
+import { lastAtMost } from '../core-ranges.ts'
 import { Builder, cellsOf, type Cell, type Table } from './core-table.ts'
 import type { History } from '../history.ts'
 

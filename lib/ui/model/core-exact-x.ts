@@ -1,11 +1,12 @@
 /** The x of the points that are one row, on an axis that is a metric. Pure. */
-import { lastAtMost } from '../../query/tables/core-axis-values.ts'
+import { lastAtMost } from '../../query/core-ranges.ts'
 import type { Columns } from './core-series.ts'
 
 /** The value of an axis by step, as in `export --with-x`. NaN: the step has no x. */
 export type ExactX = ReadonlyMap<number, number>
 
-export const singleSteps = ({ step, rows }: Columns): number[] => [...step.filter((_, at) => rows[at] === 1)]
+export const singleSteps = ({ step, rows }: Columns): number[] =>
+  Array.from(step.filter((_, at) => rows[at] === 1))
 
 export const finiteOrNaN = (x: number | undefined): number =>
   x !== undefined && Number.isFinite(x) ? x : NaN

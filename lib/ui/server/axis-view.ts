@@ -1,9 +1,8 @@
 /** The values of an x axis at single steps, where the buckets of its chart do not determine them. */
 import type { Ledger } from '../../ledger/index.ts'
 import { readValuesAt, type Lookup } from '../../query/charts/values-at.ts'
-import { ALL_STEPS, type StepRange } from '../../query/core-ranges.ts'
+import { ALL_STEPS, lastAtMost, type StepRange } from '../../query/core-ranges.ts'
 import type { History } from '../../query/history.ts'
-import { lastAtMost } from '../../query/tables/core-axis-values.ts'
 import { AXIS_VALUES_CACHED } from '../limits.ts'
 import { exactXOf, finiteOrNaN, xInBuckets, type ExactX } from '../model/core-exact-x.ts'
 import { metricOf, View, type ChartView } from './views.ts'

@@ -8,6 +8,7 @@ import type { Drawn } from '../drawing.ts'
 import type { Scene } from '../plot.ts'
 import { labelWithin, MiddleCut } from '../run-name.tsx'
 import { count, formatDuration, formatValue } from '../words.ts'
+import type { Line } from './lines.ts'
 import { canInspect, readingsAt, type Reading } from './pointer.ts'
 import { Swatch } from './swatch.tsx'
 
