@@ -21,7 +21,6 @@ const RANK_COLUMNS = [
 const BACKEND_COLUMNS = ['backend', 'delivered', 'superseded', 'thinned', 'rejected', 'pending', 'resent']
 
 export const auditCommand = (exit: Exit): Command => command('audit')
-  .summary('Verify that every logged point is accounted for')
   .description('Recount every point of a run from its ledger. Exit with 1 if the counts do not balance.')
   .argument('[RUN]', 'Run ID, key, name, directory, or latest', 'latest')
   .option('--json', 'Print one JSON object')

@@ -60,7 +60,6 @@ const CELL_CHARS_MAX = 60
 
 export const compareCommand = (exit: Exit): Command =>
   command('compare')
-    .summary('Show why runs differ: hyperparameters, code, packages, hardware and metrics')
     .description(
       'Show the hyperparameters, code, packages and hardware that differ between runs, each metric at the ' +
         'last step that all runs have, and the first step at which it differs. Values are matched by ' +

@@ -24,7 +24,6 @@ interface Shown {
 }
 
 export const configCommand = (exit: Exit): Command => bare('config')
-  .summary('Inspect the configuration')
   .description('Inspect the settings that apply in this environment. Flags of rankzero run override them.')
   .addCommand(command('show')
     .summary('Show every setting and its value')

@@ -20,7 +20,6 @@ interface Flags extends Shared {
 }
 
 export const consoleCommand = (): Command => command('console')
-  .summary('Show the output of all ranks, collapsing identical lines')
   .description('Show the output of all ranks in chronological order, collapsing identical lines.')
   .argument('[RUN]', 'Run ID, key, name, directory, or latest', 'latest')
   .option('--follow', 'Keep printing new lines until the run ends')

@@ -28,7 +28,6 @@ import { commandSources } from './options/sources.ts'
 interface Flags extends Shared { nproc: string; fault?: string }
 
 export const demoCommand = (exit: Exit): Command => command('demo')
-  .summary('Train a small example model and show the merged metrics')
   .description('Train a handwritten-digit classifier for a few seconds and show the metrics of all ranks '
     + 'as one run. The demo needs only this installation and a writable directory.')
   .option('--nproc <N>', 'Number of workers', String(DEMO_WORKERS))

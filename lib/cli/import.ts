@@ -14,7 +14,6 @@ interface Flags extends Shared {
 
 export const importCommand = (exit: Exit): Command =>
   command('import')
-    .summary('Import TensorBoard logs and offline W&B runs')
     .description('Turn the TensorBoard event directories and .wandb files below each PATH into runs.')
     .argument('<PATH...>', 'Directories to search, or .wandb files')
     .option('--project <P>', 'Project of the runs whose source names none (default: RANKZERO_PROJECT)')

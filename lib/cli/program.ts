@@ -10,17 +10,9 @@ import { tell } from './io/output.ts'
 import { commandSources, readSources } from './options/sources.ts'
 import { withHome } from '../base/home.ts'
 import { explainInterrupt } from './interrupt.ts'
+import { addCommands } from './listing.ts'
 
 export type Subcommand = (exit: Exit) => Command
-
-/** The sections of --help. The other commands are for programs only. */
-const GROUPS = {
-  'Train:': ['run', 'stop', 'demo'],
-  'View results:': ['ui', 'runs', 'status', 'compare', 'console', 'export'],
-  'Organize runs:': ['rename', 'tag', 'note', 'archive', 'rm', 'undo-rewind', 'artifacts'],
-  'Move data:': ['sync', 'copy', 'import', 'relay'],
-  'Troubleshoot:': ['stacks', 'doctor', 'config', 'audit', 'drill'],
-}
 
 /** For every option that takes a path. @throws RankzeroError USAGE. */
 function readPaths(command: Command): void {
@@ -53,14 +45,7 @@ recently started run). The exit status is 0 on success, 2 for wrong usage, and f
 Example:
   rankzero run -- torchrun --nproc-per-node 4 train.py
   rankzero ui`)
-  const ungrouped = new Set(commands.map((make) => make(exit)))
-  for (const [heading, names] of Object.entries(GROUPS)) {
-    for (const one of names.flatMap((name) => [...ungrouped].filter((each) => each.name() === name))) {
-      program.addCommand(one.helpGroup(heading))
-      ungrouped.delete(one)
-    }
-  }
-  for (const one of ungrouped) program.addCommand(one, { hidden: true })
+  addCommands(program, commands.map((make) => make(exit)))
   program.hook('preAction', async (_, command) => {
     readPaths(command)
     explainInterrupt(command)

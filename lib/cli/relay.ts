@@ -19,7 +19,6 @@ interface Flags extends Shared {
 }
 
 export const relayCommand = (exit: Exit): Command => command('relay')
-  .summary('Rebuild runs from a Kafka topic and deliver them to other backends')
   .description('Rebuild the runs that the kafka backend wrote to a topic, and deliver them from this host.')
   .option('--topic <T>', 'Topic to read (default: RANKZERO_KAFKA_TOPIC, or rankzero)')
   .option('--backend <B,...>', 'Backends to deliver the runs to, in addition to their run directories')

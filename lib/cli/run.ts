@@ -29,7 +29,6 @@ import { addSettings, typedSettings } from './options/setting-options.ts'
 import { commandSources } from './options/sources.ts'
 
 export const runSubcommand = (exit: Exit): Command => addSettings(command('run'))
-  .summary('Run a training command and collect the logs of all its ranks in one run')
   .description('Run COMMAND, or N copies of it, and collect what all ranks log in one run.')
   .usage('[options] -- COMMAND...')
   .passThroughOptions()

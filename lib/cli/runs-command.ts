@@ -32,7 +32,6 @@ const COLUMNS = ['run', 'state', 'name', 'group', 'time', 'ranks', 'points', 'la
 const OPTIONAL = ['group', 'summary']
 
 export const runsCommand = (): Command => withQueryOptions(command('runs'))
-  .summary('List runs with their latest metric values')
   .description('List the runs in a directory, oldest first unless --sort is given.')
   .option('--metric <GLOB>', 'Show only metrics that match GLOB; * also matches /; repeatable', repeated)
   .option('--json', 'Print one JSON object per run: run, dir, state, name, group, params, metrics, …')

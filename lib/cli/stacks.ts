@@ -25,7 +25,6 @@ Example:
 
 export const stacksCommand = (): Command =>
   command('stacks')
-    .summary('Show the Python stack of every rank of a live run')
     .description('Show where the main thread of every Python rank is now, on all nodes.')
     .argument('[RUN]', 'Run ID, key, name, directory, or latest', 'latest')
     .option('--json', 'Print one JSON object')

@@ -16,7 +16,6 @@ Example:
 
 export const stopCommand = (): Command =>
   command('stop')
-    .summary('Ask all ranks of a live run to stop at the same step')
     .description('Make should_stop() return true on all ranks, so that the script can save and exit.')
     .argument('<RUN>', 'Run ID, key, name, directory, or latest')
     .addHelpText('after', HELP)

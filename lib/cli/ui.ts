@@ -42,7 +42,6 @@ interface Flags extends Shared {
 
 export const uiCommand = (): Command =>
   command('ui')
-    .summary('Serve a live dashboard of runs and their charts')
     .description(
       'Serve a web dashboard that shows the runs in a directory and updates their charts live.',
     )

@@ -22,7 +22,6 @@ const VERSION = 'NAME, NAME:VERSION or NAME:ALIAS'
 const JSON_HELP = 'Print one JSON object'
 
 export const artifactsCommand = (): Command => bare('artifacts').helpCommand(false)
-  .summary('Manage versioned models, datasets and other files')
   .description('List, download, label and clean up the artifacts that runs logged with run.artifact().')
   .addHelpText('after', '\nRefer to a version as net (the newest complete one), net:3 or net:production (an '
     + 'alias).\n'

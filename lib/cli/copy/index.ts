@@ -17,7 +17,6 @@ import { ProgressBar, reindex } from '../sync/reindex.ts'
 
 export const copyCommand = (): Command =>
   command('copy')
-    .summary('Copy a run between a directory and a bucket')
     .description(
       'Copy a run that is not live, with its media and artifacts, to a directory or a bucket. Running it ' +
         'again finishes an interrupted copy, or adds what the run has logged since.',

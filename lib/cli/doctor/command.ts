@@ -15,7 +15,6 @@ interface Flags extends Shared {
 }
 
 export const doctorCommand = (): Command => command('doctor')
-  .summary('Diagnose rank detection and the environment')
   .description('Show which rank a process would get here and why, and find problems that affect runs.')
   .option('--backend <B,...>', 'Also check the connection to these backends')
   .option('--json', 'Print one JSON object')

@@ -18,7 +18,6 @@ interface Flags extends Shared {
 }
 
 export const drillCommand = (exit: Exit): Command => bare('drill')
-  .summary('Inject faults into a test run and verify that no data is lost')
   .description('Start a short test run in a temporary directory, kill and pause its processes at random, '
     + 'and compare the ledger with what the workers logged. Other runs are not affected.')
   .option('--seconds <S>', 'How long the workers log, in seconds', String(DRILL_SECONDS))

@@ -66,7 +66,6 @@ Example:
   rankzero export latest --metric 'loss*' --format csv --out loss.csv`
 
 export const exportCommand = (): Command => command('export')
-  .summary('Export metrics as JSON Lines, CSV or Parquet')
   .description('Export the merged rows of a run, or the points of every rank, sorted by metric and step.')
   .argument('[RUN]', 'Run ID, key, name, directory, or latest', 'latest')
   .option('--points', 'Export the points of every rank instead of the merged rows')

@@ -36,7 +36,6 @@ export const managerOf = (find: (id: string) => FoundRun): RunManager => ({
 
 const editing = (name: string, summary: string): Command =>
   command(name)
-    .summary(summary)
     .description(`${summary}. ${LOCAL_ONLY}`)
     .option('--json', 'Print one JSON object per run: run, dir, name, group, tags, notes, archived')
 
@@ -112,7 +111,6 @@ export const archiveCommand = (): Command =>
 
 export const rmCommand = (exit: Exit): Command =>
   command('rm')
-    .summary('Delete runs')
     .description(
       'Permanently delete runs that are not live. Their artifact versions, their forks and their copies in ' +
         'trackers are kept.',

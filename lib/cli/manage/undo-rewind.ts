@@ -26,7 +26,6 @@ import { findTarget, mustBeWritable } from './target.ts'
 
 export const undoRewindCommand = (exit: Exit): Command =>
   command('undo-rewind')
-    .summary('Restore what the last rewind of an ended run discarded')
     .description(
       'Restore the values that the last load_state_dict() or resume() of an ended run discarded. Steps ' +
         'that were logged again keep their newer values. Run it again to undo the rewind before that one.',

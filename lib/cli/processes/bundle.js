@@ -19,7 +19,7 @@ const dispatcher = {
 }
 
 /** `indexer` is a thread of the aggregator, and `fetcher` one of any process that reads a bucket. */
-const ENTRIES = ['run', 'agent', 'aggregator', 'attach', 'columns', 'indexer', 'fetcher']
+const ENTRIES = ['run', 'agent', 'aggregator', 'attach', 'columns', 'runs', 'help', 'indexer', 'fetcher']
 
 /** Modules of Node that most runs never call. Each takes 0.1 to 0.5 MB in each process that loads it. */
 const RARE = ['tls', 'tty', 'dns/promises', 'fs/promises', 'worker_threads'].join('|')

@@ -5,6 +5,10 @@ const [name = '', ...args] = process.argv.slice(2)
 const major = parseInt(process.versions.node)
 /** The newest Node that these flags were tried with. V8 complains on stderr of one that it does not know. */
 const NEWEST = 24
+/** Short and frequent commands, which spend most of their time on loading. */
+const BUNDLES = new Map(
+  Object.entries({ columns: 'columns', runs: 'runs', status: 'runs', '--help': 'help', '-h': 'help' }),
+)
 
 /** NODE_OPTIONS takes none of the flags that are set here. */
 function setV8Flags(flags) {
@@ -36,9 +40,8 @@ if (['run', 'session', 'agent', 'aggregator', 'attach'].includes(name)) {
   if (major <= NEWEST && name !== 'attach' && !(name === 'aggregator' && isBusy)) keepV8Small()
   else if (major <= NEWEST && name === 'aggregator') tuneBusyAggregator()
   require(`./${name === 'session' ? 'run' : name}/index.js`)
-} else if (name === 'columns') {
-  // oxlint-disable-next-line import/no-unassigned-import -- Loading the entry point runs it.
-  require('./columns/index.js')
+} else if (BUNDLES.has(name)) {
+  require(`./${BUNDLES.get(name)}/index.js`)
 } else {
   void import('../commands.js')
 }

@@ -22,7 +22,6 @@ interface StatusFlags extends Shared {
 }
 
 export const statusCommand = (): Command => command('status')
-  .summary('Show the state, ranks, metrics and backends of a run')
   .description('Show the state, ranks, metrics, failures and backend backlog of a live or ended run.')
   .argument('[RUN]', 'Run ID, key, name, directory, or latest', 'latest')
   .option('--watch', 'Refresh until the run ends, fitting the output to the terminal')

@@ -25,7 +25,6 @@ interface Flags extends Shared {
 }
 
 export const syncCommand = (exit: Exit): Command => command('sync')
-  .summary('Deliver the pending data of an ended or interrupted run')
   .description('Deliver the data that an ended or interrupted run left on this node, and finish the run.')
   .argument('[RUN...]', 'Run IDs, keys, names, directories, or latest (the default)')
   .option('--all', 'Sync every run in --dir, including pending data that has no run directory yet')
