@@ -105,6 +105,32 @@ export class Pulse {
   }
 }
 
+/** Timers count whole milliseconds from a cached time, so they can fire a little early. */
+const EARLY_MS = 5
+
+/**
+ * Like an unreferenced `setInterval`, but at multiples of the interval, so that the polls of a process share
+ * one wakeup. In an idle process, waking up costs more than their work. Returns what ends the calls.
+ *
+ * @param intervalMs Is asked again after each call.
+ * @param act If it returns a promise, the next interval starts when that has settled.
+ */
+export function pollEvery(intervalMs: () => number, act: () => void | Promise<void>): () => void {
+  let timer: NodeJS.Timeout | undefined
+  let isStopped = false
+  const schedule = (): void => {
+    if (isStopped) return
+    const ms = intervalMs()
+    const delayMs = Math.round(ms + EARLY_MS - ((monotonicMs() + EARLY_MS) % ms))
+    timer = setTimeout(() => void Promise.resolve(act()).finally(schedule), delayMs).unref()
+  }
+  schedule()
+  return () => {
+    isStopped = true
+    clearTimeout(timer)
+  }
+}
+
 /** Resolves after `ms`; never keeps the process alive by itself when `unref` is set. */
 export function sleep(ms: number, unref = false): Promise<void> {
   return new Promise((resolve) => {

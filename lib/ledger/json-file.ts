@@ -1,6 +1,7 @@
 /** Small JSON files with a checksum, which are replaced atomically. */
+import { closeSync, fstatSync, writeSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { readPlain } from '../base/files.ts'
+import { openOwn, readPlain } from '../base/files.ts'
 import { syncDirectory } from './durable.ts'
 import { JSON_FILE_BYTES_MAX } from '../base/limits.ts'
 import { crc32 } from '../base/crc32.ts'
@@ -32,8 +33,32 @@ const checkOf = (body: string): string => crc32(Buffer.from(body)).toString(16).
  * be done without.
  */
 export function writeJson(path: string, value: object, o: { durable?: boolean; mode?: number } = {}): void {
-  const body = JSON.stringify(value)
-  const text = `${body.slice(0, -1)},"crc":"${checkOf(body)}"}`
-  replaceFile(path, text, { mode: o.mode ?? 0o600, flush: o.durable === true })
+  replaceFile(path, textOf(value), { mode: o.mode ?? 0o600, flush: o.durable === true })
   if (o.durable === true) syncDirectory(dirname(path))
+}
+
+/**
+ * Like `writeJson`, but overwrites a file of the same length in place, which spares a shared file system a
+ * creation and a rename. During the write, `readJson` may return null.
+ */
+export function overwriteJson(path: string, value: object): void {
+  const bytes = Buffer.from(textOf(value))
+  try {
+    // Opened each time: a network file system sends the bytes to its server when the file is closed.
+    const fd = openOwn(path, 'r+')
+    try {
+      if (fstatSync(fd).size === bytes.length && writeSync(fd, bytes) === bytes.length) return
+    } finally {
+      closeSync(fd)
+    }
+  } catch {
+    // It was deleted, or it is another user's.
+  }
+  writeJson(path, value)
+}
+
+function textOf(value: object): string {
+  const body = JSON.stringify(value)
+  // An empty object has no field for the checksum to follow, and needs none.
+  return body === '{}' ? body : `${body.slice(0, -1)},"crc":"${checkOf(body)}"}`
 }

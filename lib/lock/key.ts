@@ -2,9 +2,9 @@ import { createHash } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
-import { monotonicMs, sleep, wallMs } from '../base/clock.ts'
+import { monotonicMs, pollEvery, sleep, wallMs } from '../base/clock.ts'
 import { RankzeroError } from '../base/errors.ts'
-import { readJson, writeJson } from '../ledger/json-file.ts'
+import { overwriteJson, readJson, writeJson } from '../ledger/json-file.ts'
 import { tryLock, type LockDb } from '../ledger/lockdb.ts'
 import { JOIN_TIMEOUT_MS } from '../base/limits.ts'
 import { HOLDER_BEAT_MS, KEY_FREE_MS, LOCK_POLL_MS } from './limits.ts'
@@ -222,21 +222,20 @@ function hold(lock: LockDb, base: string, request: KeyRequest, key: string, leas
     ({ run, dir, ended, ...lease === null ? {} : { mark: lease.mark } })
   const term = lock.advance(state('0'), (lease?.revision ?? 0) - 1)
   const since = wallMs()
-  const beat = (): void => writeJson(`${base}.json`, holderOf(request, key, since))
-  beat()
-  const timer = setInterval(() => {
+  writeJson(`${base}.json`, holderOf(request, key, since))
+  const stopHeartbeat = pollEvery(() => HOLDER_BEAT_MS, () => {
     try {
-      beat()
+      // A reader that meets this write finds the lock held, and looks again.
+      overwriteJson(`${base}.json`, holderOf(request, key, since))
     } catch {
       // A full disk cannot take the lock from us: the kernel holds it. Only the rest period may begin early.
     }
-  }, HOLDER_BEAT_MS)
-  timer.unref()
+  })
   let held = true
   const free = (ended: boolean): void => {
     if (!held) return
     held = false
-    clearInterval(timer)
+    stopHeartbeat()
     if (ended) {
       lock.advance(state('1'))
       rmSync(`${base}.json`, { force: true })

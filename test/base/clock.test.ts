@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { atMost, Pulse } from '../../lib/base/clock.ts'
+import { atMost, pollEvery, Pulse } from '../../lib/base/clock.ts'
 
 beforeEach(() => { vi.useFakeTimers() })
 afterEach(() => { vi.useRealTimers() })
@@ -8,8 +8,22 @@ afterEach(() => { vi.useRealTimers() })
 function recorder(): { times: number[]; act: () => void } {
   const begun = performance.now()
   const times: number[] = []
-  return { times, act: () => times.push(performance.now() - begun) }
+  return { times, act: () => void times.push(performance.now() - begun) }
 }
+
+test('polls that began at different times wake together, and wait for their own promise', async () => {
+  const [first, second] = [recorder(), recorder()]
+  const stops = [pollEvery(() => 1000, first.act)]
+  await vi.advanceTimersByTimeAsync(333)
+  stops.push(pollEvery(() => 1000, () => {
+    second.act()
+    return new Promise<void>((resolve) => { setTimeout(resolve, 1500) })
+  }))
+  await vi.advanceTimersByTimeAsync(5000)
+  for (const stop of stops) stop()
+  await vi.advanceTimersByTimeAsync(5000)
+  expect([first.times, second.times]).toEqual([[1000, 2000, 3000, 4000, 5000], [1000, 3000, 5000]])
+})
 
 describe('a pulse', () => {
   test('beats when nobody kicks it', () => {

@@ -1,0 +1,67 @@
+/** The holder file of a key tells other runs, also of earlier releases, when the key of a crashed run is free. */
+import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { readJson, writeJson } from '../../lib/ledger/json-file.ts'
+import { acquireKey, type Holder, type KeyHold } from '../../lib/lock/index.ts'
+import { scratch } from '../journal/helpers.ts'
+
+beforeEach(() => void vi.useFakeTimers())
+afterEach(() => void vi.useRealTimers())
+
+const acquire = (lockDir: string, run: string): Promise<KeyHold> =>
+  acquireKey({ lockDir, project: 'p', key: 'k', run, dir: `/runs/${run}`, onCollision: 'wait' })
+
+async function held(): Promise<{ dir: string; hold: KeyHold; path: string }> {
+  const dir = scratch('disk')
+  const hold = await acquire(dir, 'a')
+  return {
+    dir,
+    hold,
+    path: join(
+      dir,
+      readdirSync(dir).find((name) => name.endsWith('.json'))!,
+    ),
+  }
+}
+
+it('is at most a second old, and stays the same file', async () => {
+  const { hold, path } = await held()
+  const { ino, birthtimeMs } = statSync(path)
+  for (let i = 0; i < 20; i++) {
+    await vi.advanceTimersByTimeAsync(370)
+    expect(Date.now() - readJson<Holder>(path)!.beat).toSatisfy((age: number) => age >= 0 && age <= 1005)
+    expect(statSync(path)).toMatchObject({ ino, birthtimeMs })
+  }
+  await hold.end()
+})
+
+it.each([
+  ['deleted', (path: string) => rmSync(path)],
+  ['longer', (path: string) => writeFileSync(path, ' x'.repeat(999))],
+  ['empty', (path: string) => writeFileSync(path, '')],
+])('is restored if it is %s', async (_, damage) => {
+  const { hold, path } = await held()
+  damage(path)
+  await vi.advanceTimersByTimeAsync(1100)
+  expect(readJson(path)).toMatchObject({ run: 'a', key: 'k' })
+  await hold.end()
+})
+
+it.each([30_010, 30_500, 30_990])('frees the key 9 to 10 s after a crash at %d ms', async (crashAt) => {
+  const { dir, hold } = await held()
+  await vi.advanceTimersByTimeAsync(crashAt)
+  hold.release()
+  const next = vi.fn<(hold: KeyHold) => void>((taken) => taken.release())
+  void acquire(dir, 'b').then(next)
+  await vi.advanceTimersByTimeAsync(8950)
+  expect(next).not.toHaveBeenCalled()
+  await vi.advanceTimersByTimeAsync(1350)
+  expect(next).toHaveBeenCalledOnce()
+})
+
+it('an empty object can be read back', () => {
+  const path = join(scratch('disk'), 'empty.json')
+  writeJson(path, {})
+  expect(readJson(path)).toEqual({})
+})
