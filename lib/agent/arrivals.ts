@@ -11,7 +11,7 @@ import { messageOf } from '../base/errors.ts'
 import {
   isStandby, listJournals, listStandbys, openReader, procStart, type JournalReader, type Standby,
 } from '../journal/index.ts'
-import { SCAN_INTERVAL_MS } from './limits.ts'
+import { QUIET_DISK_SCAN_MS, SCAN_INTERVAL_MS } from './limits.ts'
 import type { Origin } from '../record/index.ts'
 import type { Notes } from './notes.ts'
 
@@ -36,20 +36,21 @@ export class Arrivals {
   readonly #supervisors = new Map<string, Origin>()
   #lookedAt = -Infinity
   #lookedFor = ''
+  #onDisk: { at: number; paths: string[] } = { at: -Infinity, paths: [] }
   #standbys: { at: number; all: Standby[] } = { at: -Infinity, all: [] }
 
   constructor(options: ArrivalsOptions) {
     this.#options = options
   }
 
-  /** Readers of the journals of a run that nobody has taken yet. */
-  take(meeting: string, notes: Notes): JournalReader[] {
+  /** Readers of the journals of a run that nobody has taken yet. `isQuiet`: see `look`. */
+  take(meeting: string, notes: Notes, isQuiet = false): JournalReader[] {
     const now = this.#options.now()
     // One look at the directories serves all runs.
     if (meeting === this.#lookedFor || now - this.#lookedAt >= SCAN_INTERVAL_MS / 2) {
       this.#lookedAt = now
       this.#lookedFor = meeting
-      this.look(notes)
+      this.look(notes, isQuiet)
     }
     const found = this.#waiting.get(meeting) ?? []
     this.#waiting.delete(meeting)
@@ -59,10 +60,18 @@ export class Arrivals {
       Number(isStandby(a.path)) - Number(isStandby(b.path)) || a.origin.startedAt - b.origin.startedAt)
   }
 
-  /** Whether journals wait that were not there at the last look. */
-  look(notes: Notes): boolean {
-    const { directories } = this.#options
-    const paths = directories.flatMap((directory) => listJournals(directory, (why) => notes.once(why)))
+  /**
+   * Whether journals wait that were not there at the last look.
+   * @param isQuiet The directories on disk, which may be shared, are listed only every QUIET_DISK_SCAN_MS.
+   */
+  look(notes: Notes, isQuiet = false): boolean {
+    const [{ directories }, now] = [this.#options, this.#options.now()]
+    const list = (directory: string): string[] => listJournals(directory, (why) => notes.once(why))
+    const inMemory = directories.slice(0, 1).flatMap(list)
+    if (!isQuiet || now - this.#onDisk.at >= QUIET_DISK_SCAN_MS) {
+      this.#onDisk = { at: now, paths: directories.slice(1).flatMap(list) }
+    }
+    const paths = [...inMemory, ...this.#onDisk.paths]
     const fresh = paths.filter((path) => !this.#seen.has(path))
     this.#seen = new Set(paths)
     for (const path of fresh) this.#open(path, notes)

@@ -300,6 +300,7 @@ export class Feed implements RecordSink {
       if (!more) this.#emptyAt = now
     }
     if (builder.count === 0) {
+      if (!this.dead && now - this.#holeAt < JOURNAL_CHECK_MS) return null
       const hole = this.#hole(reader, now)
       // Looking for damage may have found the way to what follows it.
       if (hole !== null || reader.read(this, BATCH_BYTES) === 0) return hole
@@ -308,7 +309,6 @@ export class Feed implements RecordSink {
   }
 
   #hole(reader: JournalReader, now: number): Unit | null {
-    if (!this.dead && now - this.#holeAt < JOURNAL_CHECK_MS) return null
     this.#holeAt = now
     const hole = reader.hole()
     if (hole === null) return null

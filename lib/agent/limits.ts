@@ -27,6 +27,10 @@ export const BATCH_BYTES = 96 * KiB
 export const SCAN_INTERVAL_MS = 250
 /** Beat from agent to aggregator and into each journal header (ms). */
 export const BEAT_INTERVAL_MS = 500
+/** Replaces both while the job is quiet (scan-schedule.ts): every fourth round. */
+export const QUIET_INTERVAL_MS = 900
+/** Journals on disk are then looked for this often (ms): before their owner misses us (BEAT_STALE_MS). */
+export const QUIET_DISK_SCAN_MS = 2500
 /** No frame from the aggregator for this long (ms): close the socket, connect anew. */
 export const PEER_SILENT_MS = 5000
 /** Unacknowledged for this long (ms) while journals fill: spool to disk. */

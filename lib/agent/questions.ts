@@ -21,6 +21,13 @@ export class Questions {
     return this.#open.size
   }
 
+  /** A process waits for an answer, or has written something since the last scan. */
+  get isBusy(): boolean {
+    return [...this.#open.values()].some(
+      ({ file }) => file.questions.size > 0 || attempt(() => file.hasGrown),
+    )
+  }
+
   get pending(): Addressed<Question>[] {
     return [...this.#open].flatMap(([instance, { file }]) =>
       [...file.questions.values()]

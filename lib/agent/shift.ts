@@ -19,7 +19,7 @@ import { fileNoticesPath, UploadReport, uploadsPath } from '../journal/uploads.t
 import { ledgerPath } from '../ledger/run-paths.ts'
 import { FileSender } from './files/file-sender.ts'
 import {
-  BEAT_INTERVAL_MS, DRAIN_BUSY_MS, HEAD_WARNING_MS, SCAN_INTERVAL_MS, FILE_NAMES_SHOWN,
+  BEAT_INTERVAL_MS, DRAIN_BUSY_MS, HEAD_WARNING_MS, QUIET_INTERVAL_MS, FILE_NAMES_SHOWN,
 } from './limits.ts'
 import { meetingOfRun, peerMeeting } from '../rank/index.ts'
 import type { InstanceId, Origin } from '../record/index.ts'
@@ -37,6 +37,7 @@ import type { Notes } from './notes.ts'
 import { Probes } from './probes/probes.ts'
 import { Provenance } from './provenance/provenance.ts'
 import { Questions } from './questions.ts'
+import { ScanSchedule } from './scan-schedule.ts'
 import { Seeker } from './discovery/seek.ts'
 import { Spool } from './spool/spool.ts'
 import { SystemMetrics } from './system/system.ts'
@@ -116,6 +117,8 @@ export class Shift {
   readonly #questions = new Questions(this.#feeds)
   readonly #deaths = new Deaths()
   readonly #arrivals: Arrivals
+  readonly #shm: string
+  readonly #scans: ScanSchedule
   readonly #spool: Spool
   readonly #uplink: Uplink
   readonly #drain: Drain
@@ -163,6 +166,8 @@ export class Shift {
     this.#headMeeting = meeting
     const head = (): string => this.#headMeeting
     this.#arrivals = arrivals
+    this.#shm = join(shmDir(env), '/')
+    this.#scans = new ScanSchedule(this.#shm)
     this.#spool = new Spool({ directories: pendingOf(options), meeting, capBytes: spoolCap, notes })
     const owners = (): Origin[] => this.#owned().map(({ origin }) => origin)
     const probes = new Probes({ shm: shmDir(env), meeting, head, node, notes, owners })
@@ -194,7 +199,7 @@ export class Shift {
       feeds, uplink: this.#uplink, seeker: this.#seeker, exitTimeoutMs: options.exitTimeoutMs,
       isJobLogging: job.isLogging, isUploading: () => fileSender.isBusy, uploads,
     })
-    const adopter = new Adopter({ get meeting() { return head() }, dir, node })
+    const adopter = new Adopter({ get meeting() { return head() }, dir, node, isLocal: () => this.#uplink.isLocal })
     const start = (how: HeadStart): void => {
       const begunAt = least(this.#owned().map(({ origin }) => origin.startedAt))
       const worker = this.#owned().find(({ origin }) => origin.role === 'worker')?.origin.pid
@@ -303,12 +308,24 @@ export class Shift {
     return this.#termAt !== null || (leaving && this.#uplink.core.live) || this.#exits.isAnyExiting
   }
 
+  /** Something other than logging is going on. */
+  #isBusy(): boolean {
+    const isEnding = this.#termAt !== null || this.#isCommandOver || this.#exits.count > 0
+    if (isEnding || !this.#uplink.core.live || this.#questions.isBusy) return true
+    if (this.#fileSender.isBusy || this.#artifacts.isStoring) return true
+    // A process whose journal is on disk adds its files there, where the schedule does not see them.
+    return this.#owned().some(({ dead, departure, reader }) =>
+      dead || departure !== null || reader?.path.startsWith(this.#shm) !== true)
+  }
+
   #round(now: number): 'stay' | 'done' | 'left' {
-    if (now - this.#lookAt >= SCAN_INTERVAL_MS) this.#look(now)
-    else this.#uplink.tick(now)
+    const isScanDue = this.#scans.isDue(now, this.#lookAt, this.#isBusy())
+    const { isQuiet } = this.#scans
+    if (isScanDue) this.#look(now, isQuiet)
+    else this.#uplink.tick(now, isQuiet)
     // Whoever wrote its end record is about to go; a run's end waits for this.
     for (const feed of this.#feeds.values()) if (feed.departure !== null) this.#checkDeath(feed, now)
-    if (now - this.#beatAt >= BEAT_INTERVAL_MS) this.#beat(now)
+    if (now - this.#beatAt >= (isQuiet ? QUIET_INTERVAL_MS : BEAT_INTERVAL_MS)) this.#beat(now)
     this.#sample(now)
     // Who was told to go with us may still write, and we may be killed at any moment.
     if (this.#termAt !== null) this.#drain.saveAll(now)
@@ -323,16 +340,16 @@ export class Shift {
     return verdict
   }
 
-  #look(now: number): void {
+  #look(now: number, isQuiet = false): void {
     this.#lookAt = now
-    this.#takeIn()
+    this.#takeIn(isQuiet)
     for (const feed of this.#feeds.values()) this.#checkDeath(feed, now)
     this.#job.publishLog()
     this.#seeker.run = this.#owned().findLast(({ origin }) => origin.run !== null)?.origin.run ?? null
     this.#uplink.seek(now)
     const lookAgain = (): Feed[] => (this.#takeIn(), this.#owned())
     if (this.#questions.scan(this.#owned(), lookAgain, this.#uplink.core.live)) this.#uplink.beatNow(now)
-    this.#uplink.tick(now)
+    this.#uplink.tick(now, isQuiet)
     const { core } = this.#uplink
     const wanted = this.#owned().filter((feed) =>
       core.stateOf(feed.instance) !== 'refused' && !this.#isOfOtherRun(feed))
@@ -358,8 +375,8 @@ export class Shift {
   }
 
   /** Journals that are new here. */
-  #takeIn(): void {
-    for (const reader of this.#arrivals.take(this.#options.meeting, this.#notes)) {
+  #takeIn(isQuiet = false): void {
+    for (const reader of this.#arrivals.take(this.#options.meeting, this.#notes, isQuiet)) {
       const known = this.#feeds.get(reader.origin.instance)
       if (known === undefined) this.#adopt(reader.origin, reader)
       else if (known.reader === null) this.#drain.attempt(known, () => (known.found(reader), true))

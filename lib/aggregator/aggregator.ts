@@ -9,14 +9,23 @@
 import { hostname } from 'node:os'
 import { restsOf } from '../base/cadence.ts'
 import { atMost, monotonicMs, Pulse } from '../base/clock.ts'
-import { SAME_SIGNAL_MS } from '../base/limits.ts'
+import { QUIET_AFTER_MS, SAME_SIGNAL_MS } from '../base/limits.ts'
 import type { Entry } from '../ledger/index.ts'
+import { Kind } from '../record/index.ts'
+import type { Batch } from '../wire/index.ts'
+import { mayWait } from './commit.ts'
 import { Discovery } from './discovery.ts'
 import { announce, deniedConnections, joinRequests, listenFor } from './endpoint.ts'
 import { finishRun, release, type Acquired } from './finish.ts'
 import {
-  MEMBER_SILENT_MS, SEAL_SOON_RECORDS, SNAPSHOT_INTERVAL_MS, SNAPSHOT_PART_MAX, SNAPSHOT_REST_MS_MAX,
-  TICK_IDLE_MS, TICK_REST_MS,
+  MEMBER_SILENT_MS,
+  SEAL_SOON_RECORDS,
+  SNAPSHOT_INTERVAL_MS,
+  SNAPSHOT_PART_MAX,
+  SNAPSHOT_REST_MS_MAX,
+  TICK_IDLE_MS,
+  TICK_QUIET_MS,
+  TICK_REST_MS,
 } from './limits.ts'
 import { lostMembers } from '../state/membership/lost.ts'
 import { Wake } from './core-wake.ts'
@@ -58,14 +67,19 @@ export async function serveRun(options: AggregatorOptions, election: Served): Pr
   }
 }
 
-/** Closes rows, delivers them and reports the status, several times a second, until the run is over. */
+/** Closes rows, delivers them and reports the status, at least about once a second, until the run is over. */
 class Aggregator {
   readonly #run: ServedRun
   readonly #listener: Ears
   readonly #wake: Wake
-  readonly #pulse = new Pulse(TICK_REST_MS, TICK_IDLE_MS, () => this.#tick())
+  readonly #pulse = new Pulse(TICK_REST_MS, TICK_QUIET_MS, () => {
+    this.#tick()
+    if (!this.#isQuiet()) this.#pulse.within(Math.max(TICK_IDLE_MS, this.#pulse.longerMs))
+  })
   readonly #report: (restMs: number) => void
   #recordsSinceTick = 0
+  /** When the ledger last got something other than metrics and text. */
+  #eventAt = monotonicMs()
   #signaledAt: number | undefined
 
   constructor(run: ServedRun, listener: Ears) {
@@ -73,12 +87,18 @@ class Aggregator {
     this.#listener = listener
     this.#wake = new Wake(run.openedAt)
     this.#report = atMost(
-      SNAPSHOT_INTERVAL_MS, SNAPSHOT_PART_MAX, () => run.status.write('if due'), SNAPSHOT_REST_MS_MAX)
+      SNAPSHOT_INTERVAL_MS,
+      SNAPSHOT_PART_MAX,
+      () => run.status.write('if due'),
+      SNAPSHOT_REST_MS_MAX,
+    )
   }
 
   serve(): Promise<number> {
     const { lifetime } = this.#run
-    lifetime.on('applied', (entry) => this.#schedule(entry)).on('wake', (ms) => this.#pulse.within(ms))
+    lifetime.on('applied', (entry, batch) => this.#schedule(entry, batch))
+    lifetime.on('wake', (ms) => this.#pulse.within(ms))
+    this.#pulse.within(TICK_IDLE_MS)
     process.on('SIGTERM', this.#handOver)
     return lifetime.exitStatus.finally(() => {
       process.off('SIGTERM', this.#handOver)
@@ -143,7 +163,11 @@ class Aggregator {
     // Senders replay the ledger too, up to their first unsent item. `sync` must not take that for a stall.
     const read = outboxes.catchingUp()
     if (read.length === 0) progress.clear()
-    else progress.report(read.reduce((sum, n) => sum + n), () => read.length * state.pos)
+    else
+      progress.report(
+        read.reduce((sum, n) => sum + n),
+        () => read.length * state.pos,
+      )
   }
 
   #finishIfDue(now: number, silentBefore: number): void {
@@ -171,13 +195,24 @@ class Aggregator {
     return reportMs
   }
 
-  #schedule(entry: Entry): void {
+  /** Nothing waits for the next tick. What arrives brings a tick of its own. */
+  #isQuiet(): boolean {
+    const { session, options, committer, status, outboxes, parts } = this.#run
+    if (monotonicMs() - this.#eventAt < QUIET_AFTER_MS || session.state !== 'live' || options.closing)
+      return false
+    return !(committer.isWaiting || status.isOutdated || outboxes.hasSenders || parts.isBusy)
+  }
+
+  #schedule(entry: Entry, batch: Batch | undefined): void {
+    if (!mayWait(entry) || batch?.payloads.some(({ kind }) => kind !== Kind.text))
+      this.#eventAt = monotonicMs()
     const { state, isMultiNode } = this.#run
     const kind = entry.type === 'note' ? entry.kind : null
     if (entry.type === 'batch') this.#recordsSinceTick += entry.lastSeq - entry.firstSeq + 1
     // Open rows take memory, and an exit may be the last one. The exits of many nodes share a tick.
-    const isUrgent = this.#recordsSinceTick > SEAL_SOON_RECORDS * state.roster.ranks.length
-      || (kind === 'ended' && !isMultiNode)
+    const isUrgent =
+      this.#recordsSinceTick > SEAL_SOON_RECORDS * state.roster.ranks.length ||
+      (kind === 'ended' && !isMultiNode)
     if (isUrgent) this.#pulse.within(0)
     else if (kind !== 'seal') this.#pulse.kick()
   }

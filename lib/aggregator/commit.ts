@@ -16,7 +16,7 @@ interface Queued {
 }
 
 /** Nothing but memory waits for these. A join, an end or a barrier holds up a process. */
-const mayWait = (draft: EntryDraft | null): boolean =>
+export const mayWait = (draft: EntryDraft | null): boolean =>
   draft !== null && (draft.type === 'batch' || ['seal', 'outbox', 'summary', 'totals'].includes(draft.kind))
 
 function entryOf(draft: EntryDraft, pos: number): Entry {
@@ -78,6 +78,10 @@ export class Committer {
   /** `done` runs when everything pushed before is durable and applied. */
   barrier(done: () => void): void {
     this.enqueue({ draft: null, decoded: undefined, done })
+  }
+
+  get isWaiting(): boolean {
+    return this.queue.length > 0
   }
 
   settled(): Promise<void> {

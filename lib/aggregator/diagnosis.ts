@@ -132,6 +132,10 @@ export class Diagnosis implements Part {
     return health
   }
 
+  get isBusy(): boolean {
+    return this.#asked !== null
+  }
+
   tick(isEnding: boolean): void {
     if (isEnding) return
     this.#guarded(() => {

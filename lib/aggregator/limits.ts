@@ -26,12 +26,16 @@ export const MEMBER_SILENT_MS = 600_000
 export const AGENTS_KEPT = 256
 /** Health is looked at this often (ms): at 4,096 ranks a look costs some 20 ms. */
 export const HEALTH_INTERVAL_MS = 1000
+/** If nothing else changes the status, it is refreshed this often (ms). Each time creates a file. */
+export const STATUS_REFRESH_MS = 2000
 /** Runs that an aggregator looks at before it begins one: as many as may end while it starts. */
 export const LATE_RUNS_MAX = 32
 /** Seals and ends are decided when something came, but not more often than this (ms) … */
 export const TICK_REST_MS = 100
 /** … and this often (ms) when nothing comes. Each wake takes a core from ranks that run in step. */
 export const TICK_IDLE_MS = 250
+/** … and this often (ms) in a quiet job: just above the one-second polls, so that each tick serves them. */
+export const TICK_QUIET_MS = 1050
 /** status.json is replaced at most this often (ms). */
 export const SNAPSHOT_INTERVAL_MS = 500
 /** … and painting it takes at most this part of the head's time: with 4,096 ranks it takes 0.1 s. */
@@ -66,6 +70,8 @@ export const SUMMARY_PART_MAX = 0.1
 export const TASK_RETRY_MS = 200
 /** The run directory is checked this often (ms) for a job that wants to join from another node. */
 export const REQUESTS_POLL_MS = 1000
+/** Once a rank has called `should_stop()`, a heartbeat checks for a request unless one did this recently. */
+export const STOP_REQUEST_POLL_MS = 250
 /** The detectors run this often (ms) while the run has probes … */
 export const DIAGNOSIS_INTERVAL_MS = 1000
 /** … but for at most this part of the time. */
@@ -82,8 +88,8 @@ export const UPLOAD_RETRY_MS = 2000
 export const CACHE_TRIM_MS = 60_000
 /** A message names so many of the files that are not uploaded. */
 export const UPLOADS_NAMED_MAX = 8
-/** An aggregator paints every second: a picture younger than this (ms) is of one that was just there. */
-export const PICTURE_FRESH_MS = 4 * HEALTH_INTERVAL_MS
+/** A status younger than this (ms) is of an aggregator that was just there. */
+export const PICTURE_FRESH_MS = 2 * STATUS_REFRESH_MS
 /** A printed warning cannot be withdrawn, so a slower rank gets this long to report a loaded state (ms). */
 export const REPLACEMENT_NOTICE_AFTER_MS = 30_000
 /** Undeclared nodes get this long (ms) to ask for the run of a short launch. It is half the exit timeout. */

@@ -8,6 +8,8 @@ import type { Batch } from '../wire/index.ts'
 export interface Part {
   /** Lines for the job's stderr. */
   readonly notices?: readonly Notice[]
+  /** It waits for something that adds no entry to the ledger, so ticks must stay frequent. */
+  readonly isBusy?: boolean
   /** The session is live, and agents can connect. */
   start?(): Promise<void>
   /** Called before each tick, also while the ledger cannot be written. */
@@ -15,7 +17,7 @@ export interface Part {
   /** An entry is durable, and has been applied to the state. */
   applied?(entry: Entry, batch?: Batch): void
   /**
-   * Called several times a second, but not while the ledger cannot be written or a fork is being copied.
+   * Called about once a second or more often, but not while the ledger cannot be written or a fork is being copied.
    *
    * @param isEnding The run has begun to drain, so `finish` is about to be called or has been.
    */

@@ -88,6 +88,10 @@ export class Parts {
     return [outboxes, uploader, ...this.#all].flatMap((one) => one?.notices ?? [])
   }
 
+  get isBusy(): boolean {
+    return this.#all.some((part) => part.isBusy)
+  }
+
   /** Prints the backends' problems without waiting for the next status. */
   announceDelivery(): void {
     const { outboxes, uploader, clock } = this.#context

@@ -60,6 +60,11 @@ export class Reporter {
     this.#writer.changed()
   }
 
+  /** A change has not been published yet. */
+  get isOutdated(): boolean {
+    return this.#writer.isDue
+  }
+
   current(): RunStatus {
     return this.#writer.current()
   }

@@ -1,6 +1,6 @@
 import { slackOf } from '../base/cadence.ts'
 import type { Backend } from '../backend/index.ts'
-import { HEALTH_INTERVAL_MS } from './limits.ts'
+import { HEALTH_INTERVAL_MS, STATUS_REFRESH_MS } from './limits.ts'
 import { statusOf, type StatusContext } from '../query/status/status.ts'
 import { redactDocument } from '../record/redaction.ts'
 import { GOOD_HEALTH, type HealthStatus, type RunStatus } from '../record/run-status.ts'
@@ -45,7 +45,8 @@ function unheardOf({ roster }: State, now: number): Pick<RunStatus, 'unheard'> {
 /** Says how the run stands, in `status.json` and to every backend: when something has changed, or in time. */
 export class StatusWriter {
   private readonly options: StatusWriterOptions
-  private isDue = true
+  /** The last status is outdated. */
+  isDue = true
   private health: HealthStatus = GOOD_HEALTH
   private examinedAt = -Infinity
   private redacted: { of: string; fields: Partial<RunStatus> } = { of: '', fields: {} }
@@ -61,12 +62,12 @@ export class StatusWriter {
 
   /**
    * Whether there is anything to say. What is wrong also comes of time passing, and by the age of a status
-   * other hosts see that its aggregator lives: so there is after HEALTH_INTERVAL_MS, too.
+   * other hosts see that its aggregator lives: so there is after STATUS_REFRESH_MS, too.
    */
   mustWrite(isEnded: boolean): boolean {
     const { clock, health } = this.options
     const now = clock()
-    if (now - this.examinedAt >= HEALTH_INTERVAL_MS || isEnded) {
+    if (now - this.examinedAt >= (this.isDue ? HEALTH_INTERVAL_MS : STATUS_REFRESH_MS) || isEnded) {
       this.examinedAt = now
       this.health = health(now)
       this.isDue = true

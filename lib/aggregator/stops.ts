@@ -1,7 +1,7 @@
 /** Passes stop requests on to the agents, in the replies to their heartbeats. */
 import { existsSync, rmSync } from 'node:fs'
 import { flushMsOf } from '../base/cadence.ts'
-import { atMost, monotonicMs } from '../base/clock.ts'
+import { monotonicMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { writeJson } from '../ledger/json-file.ts'
 import { readersOf } from '../ledger/run-directory.ts'
@@ -9,7 +9,7 @@ import { ledgerPath } from '../ledger/run-paths.ts'
 import { answerPath, requestPath } from '../lock/requests.ts'
 import { StopMark, type StopAnswer } from '../record/stop.ts'
 import { liveWorkers, marksOfRequests, stoppableWorkers } from '../state/stops.ts'
-import { REQUESTS_POLL_MS, TICK_REST_MS } from './limits.ts'
+import { REQUESTS_POLL_MS, STOP_REQUEST_POLL_MS } from './limits.ts'
 import type { Part } from './part.ts'
 import type { PartsContext } from './parts-context.ts'
 
@@ -19,7 +19,7 @@ export class Stops implements Part {
   readonly #options: Options
   /** By instance. */
   readonly #marks = new Map<string, number>()
-  readonly #checkIfDue = atMost(TICK_REST_MS, 1, () => this.#checkForRequest())
+  #checkedAt = -Infinity
   #lastEvent: unknown
   #isInUse = false
   /** A `rankzero stop`, and the ranks that lived when it came. Its file stays until it is answered. */
@@ -31,8 +31,14 @@ export class Stops implements Part {
     this.#checkForRequest()
   }
 
+  get isBusy(): boolean {
+    return this.#request !== null
+  }
+
   /** @returns The field of a heartbeat's reply. */
   marksFor(instances: readonly { instance: string }[]): { stops: [string, number][] } | undefined {
+    // A request reaches the ranks only in such a reply, so this is the moment to look for one.
+    if (this.#isInUse && this.#request === null && this.#checkForRequest(STOP_REQUEST_POLL_MS)) this.poll()
     if (this.#marks.size === 0) return undefined
     const stops = instances.flatMap(({ instance }): [string, number][] => {
       const mark = this.#marks.get(instance)
@@ -53,7 +59,7 @@ export class Stops implements Part {
       this.#isInUse ||= stoppableWorkers(state).length > 0
       for (const [instance, mark] of marksOfRequests(state, meeting)) this.#marks.set(instance, mark)
     }
-    if (this.#request === null) this.#checkIfDue(this.#isInUse ? 0 : REQUESTS_POLL_MS)
+    if (this.#request === null) this.#checkForRequest(REQUESTS_POLL_MS)
     if (this.#request === null) return
     const { at, workers } = this.#request
     const confirmers = new Set(stoppableWorkers(state).filter((instance) => workers.has(instance)))
@@ -68,10 +74,14 @@ export class Stops implements Part {
     if (this.#request !== null) this.#answer(false)
   }
 
-  #checkForRequest(): void {
-    const { dir, state } = this.#options
-    if (!existsSync(requestPath(dir, 'stop'))) return
-    this.#request = { at: monotonicMs(), workers: new Set(liveWorkers(state)), confirmers: new Set() }
+  /** Whether it has found one. It does not look if the last check is younger than `restMs`. */
+  #checkForRequest(restMs = 0): boolean {
+    const [{ dir, state }, now] = [this.#options, monotonicMs()]
+    if (now - this.#checkedAt < restMs) return false
+    this.#checkedAt = now
+    if (!existsSync(requestPath(dir, 'stop'))) return false
+    this.#request = { at: now, workers: new Set(liveWorkers(state)), confirmers: new Set() }
+    return true
   }
 
   #answer(isDelivered: boolean): void {

@@ -87,6 +87,10 @@ export class Versions implements Part {
     return this.#bucket?.reservations.notices ?? []
   }
 
+  get isBusy(): boolean {
+    return this.#options.state.artifacts.open().length > 0 || this.#metrics.isStale()
+  }
+
   tick(): void {
     const now = this.#options.clock()
     this.#snapshots.tick(now)

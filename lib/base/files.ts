@@ -16,9 +16,14 @@ const ownUid = (found: number): number => process.getuid?.() ?? found
 
 /** Why a directory cannot be trusted, with the remedy; null: it is ours alone, or is not there. */
 export function whyNotOurs(path: string): string | null {
+  return checkDirectory(path) ?? null
+}
+
+/** Like `whyNotOurs`, but undefined if the directory is not there. */
+export function checkDirectory(path: string): string | null | undefined {
   try {
     const named = lstatSync(path, { throwIfNoEntry: false })
-    if (named === undefined) return null
+    if (named === undefined) return undefined
     const facts = named.isDirectory() ? named : statSync(path)
     for (const { uid } of [named, facts]) {
       if (uid === ownUid(uid)) continue
@@ -30,7 +35,7 @@ export function whyNotOurs(path: string): string | null {
     return `${path} has mode ${shown} and is writable by other users; refusing to use it. `
       + `Run: chmod 700 ${path}`
   } catch (error) {
-    return errnoOf(error) === 'ENOENT' ? null : messageOf(error)
+    return errnoOf(error) === 'ENOENT' ? undefined : messageOf(error)
   }
 }
 
@@ -43,46 +48,44 @@ export function writersMode(directory: string): number {
 
 /** A descriptor of a plain file of ours. @throws the system's error, or one that says whose it is. */
 export function openOwn(path: string, flags: 'r' | 'r+'): number {
-  const fd = openPlain(path, (flags === 'r' ? O_RDONLY : O_RDWR) | O_NOFOLLOW)
-  const { uid } = fstatSync(fd)
-  if (uid === ownUid(uid)) return fd
-  closeSync(fd)
-  throw new Error(`${path} belongs to user ${uid}, not to ${ownUid(uid)}`)
+  return openChecked(path, (flags === 'r' ? O_RDONLY : O_RDWR) | O_NOFOLLOW, true).fd
 }
 
 /** The bytes of a plain file, ours or not, of at most `bytesMax`. @throws as openOwn. */
 export function readPlain(path: string, bytesMax: number): Buffer {
-  const fd = openPlain(path, O_RDONLY)
-  try {
-    return readWhole(fd, path, bytesMax)
-  } finally {
-    closeSync(fd)
-  }
+  return readAndClose(openChecked(path, O_RDONLY, false), path, bytesMax)
 }
 
 /** The same of a file that must be ours. */
 export function readOwn(path: string, bytesMax: number): Buffer {
-  const fd = openOwn(path, 'r')
-  try {
-    return readWhole(fd, path, bytesMax)
-  } finally {
-    closeSync(fd)
-  }
+  return readAndClose(openChecked(path, O_RDONLY | O_NOFOLLOW, true), path, bytesMax)
 }
 
 /** A descriptor of a plain file. @throws the system's error, or one that says that it is none. */
 export function openPlain(path: string, flags = O_RDONLY): number {
-  const fd = openSync(path, flags | O_NONBLOCK)
-  if (fstatSync(fd).isFile()) return fd
-  closeSync(fd)
-  throw new Error(`${path} is not a regular file`)
+  return openChecked(path, flags, false).fd
 }
 
-function readWhole(fd: number, path: string, bytesMax: number): Buffer {
-  const { size } = fstatSync(fd)
-  if (size > bytesMax) throw new Error(`${path} has ${size} bytes, more than ${bytesMax}`)
-  const bytes = Buffer.alloc(size)
-  let done = 0
-  for (let n = 1; n > 0 && done < size; done += n) n = readSync(fd, bytes, done, size - done, done)
-  return bytes.subarray(0, done)
+interface OpenFile { fd: number; size: number }
+
+function openChecked(path: string, flags: number, mustBeOurs: boolean): OpenFile {
+  const fd = openSync(path, flags | O_NONBLOCK)
+  const facts = fstatSync(fd)
+  const { uid, size } = facts
+  if (facts.isFile() && (!mustBeOurs || uid === ownUid(uid))) return { fd, size }
+  closeSync(fd)
+  if (!facts.isFile()) throw new Error(`${path} is not a regular file`)
+  throw new Error(`${path} belongs to user ${uid}, not to ${ownUid(uid)}`)
+}
+
+function readAndClose({ fd, size }: OpenFile, path: string, bytesMax: number): Buffer {
+  try {
+    if (size > bytesMax) throw new Error(`${path} has ${size} bytes, more than ${bytesMax}`)
+    const bytes = Buffer.alloc(size)
+    let done = 0
+    for (let n = 1; n > 0 && done < size; done += n) n = readSync(fd, bytes, done, size - done, done)
+    return bytes.subarray(0, done)
+  } finally {
+    closeSync(fd)
+  }
 }

@@ -48,3 +48,5 @@ export const SAME_SIGNAL_MS = 2000
 export const UPLOAD_SHOWN_MS = 5000
 /** `ps` needs some 30 ms for all processes of a laptop. It gets this long (ms). */
 export const PS_MS = 2000
+/** A job is quiet once nothing but logging has happened for this long (ms). Its processes then poll less. */
+export const QUIET_AFTER_MS = 5000

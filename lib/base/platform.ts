@@ -69,9 +69,8 @@ export function procStart(pid: number): number {
 }
 
 /** False for a zombie, where /proc shows that. `start`: its `procStart`, or 0 for any. */
-export function isRunning(pid: number, start: number): boolean {
+export function isRunning(pid: number, start: number, stat = HAS_PROC ? statOf(pid) : null): boolean {
   if (!HAS_PROC) return pidExists(pid) && start <= ANY_START
-  const stat = statOf(pid)
   return stat !== null && !'ZX'.includes(stat.state) && (start === 0 || stat.start === start)
 }
 

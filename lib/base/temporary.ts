@@ -5,7 +5,10 @@
  * bytes. The PID in it only lets a later process of the same PID namespace clean up without waiting.
  */
 import { createHash, randomBytes } from 'node:crypto'
-import { chmodSync, lstatSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import {
+  closeSync, fchmodSync, fstatSync, fsyncSync, lstatSync, openSync, readdirSync, renameSync, rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { wallMs } from './clock.ts'
 import { TEMPORARY_IDLE_MS } from './limits.ts'
@@ -45,8 +48,15 @@ export function replaceFile(path: string, data: string | Uint8Array, options: Re
   const { mode, flush = false } = options
   const temporary = temporaryPath(path)
   try {
-    writeFileSync(temporary, data, { flag: 'wx', mode: mode === undefined ? 0o666 : 0o600, flush })
-    if (mode !== undefined && (statSync(temporary).mode & mode) !== mode) chmodSync(temporary, mode)
+    // By descriptor, because each further use of the path is a lookup on a shared file system.
+    const fd = openSync(temporary, 'wx', mode === undefined ? 0o666 : 0o600)
+    try {
+      writeFileSync(fd, data)
+      if (flush) fsyncSync(fd)
+      if (mode !== undefined && (fstatSync(fd).mode & mode) !== mode) fchmodSync(fd, mode)
+    } finally {
+      closeSync(fd)
+    }
     renameSync(temporary, path)
   } catch (error) {
     rmSync(temporary, { force: true })

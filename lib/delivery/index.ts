@@ -91,6 +91,11 @@ export class Outboxes {
     return this.problems.notices
   }
 
+  /** Whether there is a tracker or a bucket to send to. */
+  get hasSenders(): boolean {
+    return this.senders.length > 0
+  }
+
   /** Checks the configuration of all backends in the background. */
   preflight(project: string): void {
     for (const backend of this.backends) {

@@ -83,6 +83,11 @@ export class AnswerFile {
     return lines.some((line) => 'ask' in line)
   }
 
+  /** Whether `read` would find more. */
+  get hasGrown(): boolean {
+    return this.#fd !== null && fstatSync(this.#fd).size > this.#offset
+  }
+
   close(): void {
     if (this.#fd !== null) closeSync(this.#fd)
     this.#fd = null

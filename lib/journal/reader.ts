@@ -10,7 +10,7 @@ import { closeSync, existsSync, fstatSync, readSync, readdirSync, writeSync } fr
 import { basename, dirname, join } from 'node:path'
 import { monotonicMs, wallMs } from '../base/clock.ts'
 import { RankzeroError, errnoOf, messageOf } from '../base/errors.ts'
-import { openOwn, whyNotOurs } from '../base/files.ts'
+import { checkDirectory, openOwn } from '../base/files.ts'
 import { HOLE_CONFIRM_MS } from './limits.ts'
 import { native } from '../base/native.ts'
 import type { Origin, RecordSink } from '../record/index.ts'
@@ -34,9 +34,9 @@ const STANDBY = /^([0-9a-f]{32})\.standby-([0-9a-f]{32})\.jnl$/
  * Takes away what a killed init() left half made. A standby journal is listed only once its owner is gone.
  */
 export function listJournals(dir: string, refused: (why: string) => void = () => {}): string[] {
-  const why = whyNotOurs(dir)
+  const why = checkDirectory(dir)
   if (why !== null) {
-    refused(why)
+    if (why !== undefined) refused(why)
     return []
   }
   const names = namesIn(dir)
@@ -58,7 +58,7 @@ export const isStandby = (path: string): boolean => STANDBY.test(basename(path))
 
 /** The standby journals in a directory, including those of live owners. */
 export function listStandbys(dir: string): Standby[] {
-  return (whyNotOurs(dir) === null ? namesIn(dir) : []).flatMap((name) => {
+  return (checkDirectory(dir) === null ? namesIn(dir) : []).flatMap((name) => {
     const [, instance, parent] = STANDBY.exec(name) ?? []
     return instance === undefined || parent === undefined ? [] : [{ path: join(dir, name), instance, parent }]
   })
@@ -66,8 +66,7 @@ export function listStandbys(dir: string): Standby[] {
 
 function namesIn(dir: string): string[] {
   try {
-    // Asked twice a second of directories that seldom exist, and an exception costs more than asking.
-    return existsSync(dir) ? readdirSync(dir) : []
+    return readdirSync(dir)
   } catch {
     return []
   }

@@ -1,9 +1,9 @@
 import { Starter } from '../agent/failover/core-starter.ts'
-import { monotonicMs } from '../base/clock.ts'
+import { monotonicMs, pollEvery, wallMs } from '../base/clock.ts'
 import { ERRORS, RankzeroError, type ErrorCode } from '../base/errors.ts'
 import { isAlive } from '../base/platform.ts'
 import { BEAT_STALE_MS } from '../logger/limits.ts'
-import { DAEMON_READY_MS, WATCH_INTERVAL_MS } from './limits.ts'
+import { DAEMON_READY_MS, WATCH_CLOSELY_AFTER_MS, WATCH_CLOSELY_MS, WATCH_INTERVAL_MS } from './limits.ts'
 import type { Holder } from '../lock/key.ts'
 import type { ReplayProgress } from '../lock/replay.ts'
 import { spawnDaemon, type ReadyLine } from '../daemon/spawn.ts'
@@ -121,8 +121,6 @@ export interface Watched {
   ended: () => Promise<boolean>
   /** Further runs of the job are open, so the agent may not. */
   goesOn: () => boolean
-  /** Called at each look, so that other periodic work needs no timer of its own. */
-  onLook?: () => void
 }
 
 /** Looks at both daemons every WATCH_INTERVAL_MS and starts again what died. Returns what ends the watch. */
@@ -133,28 +131,24 @@ export function watchDaemons(watched: Watched): () => void {
   const head = { pid: watched.aggregatorPid ?? 0, procStart: 0 }
   // By our own clock: one that is set back would make an old beat young for as long.
   let [lastBeat, beatAt] = [watched.beat(), monotonicMs()]
-  let busy = false
+  let isWell = true
   const look = async (): Promise<void> => {
     const now = monotonicMs()
     const beat = watched.beat()
-    if (beat !== lastBeat) [lastBeat, beatAt] = [beat, now]
+    const ageMs = Math.min(WATCH_INTERVAL_MS, Math.max(0, wallMs() - (beat ?? 0)))
+    if (beat !== lastBeat) [lastBeat, beatAt] = [beat, now - ageMs]
     const agentAlive = beat === null || now - beatAt < BEAT_STALE_MS
     const agentDue = agent.due(now, agentAlive, true)
     const wanted = watched.aggregatorPid !== null
-    const aggregatorDue = wanted && aggregator.due(now, await aggregatorAlive(place, meeting, head), true)
+    const isServed = !wanted || await aggregatorAlive(place, meeting, head)
+    const aggregatorDue = aggregator.due(now, isServed, true)
+    isWell = isServed && (beat === null || now - beatAt < WATCH_CLOSELY_AFTER_MS)
     if (!agentDue && !aggregatorDue) return
     const ended = await watched.ended()
     if (agentDue && (!ended || watched.goesOn())) startAgent(place, meeting, run)
     if (aggregatorDue && !ended) startAggregatorAgain(place, meeting, run)
   }
-  const timer = setInterval(() => {
-    watched.onLook?.()
-    if (busy) return
-    busy = true
-    void look().finally(() => { busy = false })
-  }, WATCH_INTERVAL_MS)
-  timer.unref()
-  return () => clearInterval(timer)
+  return pollEvery(() => isWell ? WATCH_INTERVAL_MS : WATCH_CLOSELY_MS, look)
 }
 
 /**

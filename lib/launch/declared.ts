@@ -12,7 +12,7 @@ import { KEY_FREE_MS } from '../lock/limits.ts'
 import { sharedPath } from '../lock/meeting.ts'
 import type { Endpoint, RunStatus } from '../record/run-status.ts'
 import type { DaemonPlace } from './daemons.ts'
-import { WATCH_INTERVAL_MS } from './limits.ts'
+import { DECLARED_POLL_MS } from './limits.ts'
 
 export const DECLARE_NODES = 'pass --nodes N --node-rank I --head HOST to rankzero run on every node'
 
@@ -52,7 +52,7 @@ export async function claimNodeZero(
     const remedy = 'wait for that job to end, choose another --key, or give each node its own --node-rank'
     if (!waits) throw new RankzeroError('COLLISION', what, remedy)
     if (!hasWarned) say(`${what}; waiting for it to end`)
-    await sleep(WATCH_INTERVAL_MS)
+    await sleep(DECLARED_POLL_MS)
   }
 }
 
@@ -73,7 +73,7 @@ async function remoteHolder({ dir }: DaemonPlace, meeting: string): Promise<stri
   const read = (): Promise<RunStatus | null> => jsonAside<RunStatus>(statusPath(head.dir))
   const [first, begun] = [await read(), wallMs()]
   while (first?.state === 'live' && wallMs() - Math.min(begun, first.updatedAt) < KEY_FREE_MS) {
-    await sleep(WATCH_INTERVAL_MS)
+    await sleep(DECLARED_POLL_MS)
     const next = await read()
     if (next?.state !== 'live' || next.host !== head.hostname) break
     if (next.updatedAt !== first.updatedAt) return head.hostname

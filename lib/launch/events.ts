@@ -1,5 +1,5 @@
 import { hostname } from 'node:os'
-import { wallMs } from '../base/clock.ts'
+import { pollEvery, wallMs } from '../base/clock.ts'
 import {
   ApartMark, bootId, createJournal, newInstanceId, openReader, pidNamespace, procStart, type JournalReader,
   type JournalWriter,
@@ -42,7 +42,7 @@ const SEVERAL_NODES = { worldSize: 2, localWorldSize: 1 }
 /** The supervisor's own journal: what it saw goes the road that every rank's values go. */
 export class EventLog {
   private readonly journal: JournalWriter
-  private readonly timer: NodeJS.Timeout
+  private readonly stopTicks: () => void
   /** What is read after the end, when the agent may have removed the files. */
   private closed: JournalReader | null = null
   private readonly mark = new ApartMark()
@@ -70,8 +70,7 @@ export class EventLog {
     })
     this.journal.payload(Kind.open, { source: 'supervisor' }, now)
     this.mark.hold(this.journal.path)
-    this.timer = setInterval(() => this.journal.tick(wallMs()), LOGGER_TICK_MS)
-    this.timer.unref()
+    this.stopTicks = pollEvery(() => LOGGER_TICK_MS, () => this.journal.tick(wallMs()))
   }
 
   note(event: SupervisorEvent, at: number = wallMs()): void {
@@ -99,7 +98,7 @@ export class EventLog {
   }
 
   end(exit: number): void {
-    clearInterval(this.timer)
+    this.stopTicks()
     this.journal.payload(Kind.end, { exit, logged: 0, refused: 0 }, wallMs())
     this.journal.tick(wallMs())
     this.closed = openReader(this.journal.path)

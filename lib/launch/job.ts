@@ -5,14 +5,16 @@ import { guestPrefix, isBucketDir } from '../base/bucket-dir.ts'
 import { jsonAside, ask } from '../base/subprocess.ts'
 import { readEndpoint } from '../ledger/run-directory.ts'
 import { statusPath } from '../ledger/run-paths.ts'
-import { monotonicMs, sleep, wallMs } from '../base/clock.ts'
+import { monotonicMs, pollEvery, sleep, wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { installation } from '../base/installation.ts'
 import { jobRunsPath } from '../journal/job-runs.ts'
 import { bootId, procStart } from '../journal/index.ts'
 import { END_LOOK_MS, END_POLL_MS } from '../delivery/limits.ts'
 import type { Declared, Part } from './core-part.ts'
-import { RUN_NAME_POLL_MS, SRUN_SURE_MS, STOPPED_WAIT_MS, BATCH_ANSWER_MS } from './limits.ts'
+import {
+  RUN_NAME_POLL_MS, SRUN_SURE_MS, STOPPED_WAIT_MS, BATCH_ANSWER_MS, WATCH_INTERVAL_MS,
+} from './limits.ts'
 import { unusedPath } from '../lock/resume.ts'
 import { OWN_RUN } from '../logger/pod.ts'
 import { isPodSource, peerMeeting } from '../rank/index.ts'
@@ -220,21 +222,22 @@ export class Job {
     startAgent(place, run.meeting, run.run)
     this.naming = setInterval(() => this.learnName(), RUN_NAME_POLL_MS)
     this.naming.unref()
-    this.unwatch = watchDaemons({
+    const unwatch = watchDaemons({
       place, run: run.run, meeting: run.meeting, aggregatorPid: run.guest || run.joined ? null : run.pid ?? 0,
       beat: () => this.runs.beat(),
       goesOn: () => this.runs.later.size > 0,
-      onLook: () => {
-        this.printFindings()
-        this.uploads.warn()
-        for (const event of this.loadFailures.take()) this.runs.note(event)
-      },
       ended: async () => {
         const dir = await this.runDir()
         const status = dir === null ? null : await jsonAside<RunStatus>(statusPath(dir))
         return status?.state === 'ended' && !(run.joined && isEarlierEnd(status))
       },
     })
+    const stopReports = pollEvery(() => WATCH_INTERVAL_MS, () => {
+      this.printFindings()
+      this.uploads.warn()
+      for (const event of this.loadFailures.take()) this.runs.note(event)
+    })
+    this.unwatch = () => { unwatch(); stopReports() }
   }
 
   async start(): Promise<void> {

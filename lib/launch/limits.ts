@@ -9,8 +9,12 @@ const MiB = 1024 * 1024
  * is ours.
  */
 export const STOP_GRACE_MS = 10_000
-/** The supervisor looks at its daemons this often (ms). */
-export const WATCH_INTERVAL_MS = 500
+/** The supervisor looks at its daemons this often (ms), and at the log of a quiet job … */
+export const WATCH_INTERVAL_MS = 1000
+/** … but this often (ms) while a daemon is gone, or the agent has been silent for this long (ms). */
+export const [WATCH_CLOSELY_MS, WATCH_CLOSELY_AFTER_MS] = [250, 2500]
+/** A declared node that waits for another supervisor checks this often (ms). */
+export const DECLARED_POLL_MS = 500
 /** srun ends its step at the second Ctrl-C within this time (ms). */
 export const SRUN_SURE_MS = 1000
 /** An srun that was interrupted and leaves within this time (ms) was told twice, whatever we heard of it. */

@@ -4,11 +4,12 @@
  */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { monotonicMs, wallMs } from '../base/clock.ts'
+import { monotonicMs, pollEvery, wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
+import { QUIET_AFTER_MS } from '../base/limits.ts'
 import { isAlive } from '../base/platform.ts'
-import { readJobLog, readJobRuns, type JobLine } from '../journal/job-runs.ts'
-import { JOB_RUNS_LOOK_MS } from './limits.ts'
+import { readJobLog, readJobRuns, sizeOfJobLog, type JobLine } from '../journal/job-runs.ts'
+import { JOB_RUNS_LOOK_MS, WATCH_INTERVAL_MS } from './limits.ts'
 import { retriableBases } from '../rank/index.ts'
 import type { SupervisorEvent } from '../record/index.ts'
 import { isDiverted, runsOf, type RunOfJob } from './core-runs.ts'
@@ -52,8 +53,9 @@ export interface LaterRun {
 export class Runs {
   readonly later = new Map<string, LaterRun>()
   readonly #options: RunsOptions
-  readonly #timer: NodeJS.Timeout
+  readonly #stopPolling: () => void
   readonly #begunAt = monotonicMs()
+  #log = { size: 0, grownAt: monotonicMs(), events: [] as JobLine[] }
   #known: RunOfJob[] = []
   #retriable = { events: 0, bases: new Set<string>() }
   #firstOver = false
@@ -63,8 +65,8 @@ export class Runs {
 
   constructor(options: RunsOptions) {
     this.#options = options
-    this.#timer = setInterval(() => this.look(), JOB_RUNS_LOOK_MS)
-    this.#timer.unref()
+    const isQuiet = (): boolean => monotonicMs() - this.#log.grownAt >= QUIET_AFTER_MS
+    this.#stopPolling = pollEvery(() => isQuiet() ? WATCH_INTERVAL_MS : JOB_RUNS_LOOK_MS, () => this.look())
   }
 
   /** Who has begun what since. */
@@ -73,7 +75,12 @@ export class Runs {
     const now = monotonicMs()
     const pids = this.#known.flatMap((run) => this.later.get(run.meeting)?.over === false ? run.pids : [])
     const exited = new Set(pids.filter((pid) => !isAlive(pid)))
-    const events = readJobLog(path, launch)
+    const size = sizeOfJobLog(path)
+    // A log that could not be read looks empty.
+    if (size !== this.#log.size || this.#log.events.length === 0) {
+      this.#log = { size, grownAt: now, events: readJobLog(path, launch) }
+    }
+    const { events } = this.#log
     this.#options.onLook?.()
     const lines = events.filter((line) => 'meeting' in line)
     const diverted = isDiverted(lines, job)
@@ -148,7 +155,7 @@ export class Runs {
 
   /** COMMAND is over, and so is each run. */
   end(event: SupervisorEvent, code: number): void {
-    clearInterval(this.#timer)
+    this.#stopPolling()
     this.look(code !== 0)
     for (const log of this.#open()) {
       log.note(event)
@@ -160,7 +167,7 @@ export class Runs {
 
   /** When nobody needs to know any more what was begun. */
   close(): void {
-    clearInterval(this.#timer)
+    this.#stopPolling()
     rmSync(this.#options.path, { force: true })
   }
 

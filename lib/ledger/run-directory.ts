@@ -13,13 +13,16 @@ export const readersOf = (ledger: string): number =>
   0o600 | ((statSync(ledger, { throwIfNoEntry: false })?.mode ?? 0) & 0o044)
 
 /** Tells a file from its copies, also on other nodes that mount it. '' if it does not exist. */
-export const inodeOf = (path: string): string =>
-  statSync(path, { bigint: true, throwIfNoEntry: false })?.ino.toString() ?? ''
+export const inodeOf = (path: string): string => identityOf(path).inode
 
 /** Changes when the file is written. */
-export function stampOf(path: string): string {
+export const stampOf = (path: string): string => identityOf(path).stamp
+
+/** Both of them, with one lookup. */
+export function identityOf(path: string): { inode: string; stamp: string } {
   const found = statSync(path, { bigint: true, throwIfNoEntry: false })
-  return found === undefined ? '' : `${found.size}:${found.ctimeNs}`
+  if (found === undefined) return { inode: '', stamp: '' }
+  return { inode: found.ino.toString(), stamp: `${found.size}:${found.ctimeNs}` }
 }
 
 /** @throws RankzeroError LEDGER, NOT_WRITABLE, naming the directory. */

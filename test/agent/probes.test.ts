@@ -99,6 +99,15 @@ test('reports counters, /proc facts and each whole record once, across files', (
   expect(probes.hasNews).toBe(false)
 })
 
+test('a live process that has left the run is reported as gone at once, with its last records', () => {
+  const probe = writeProbe({ counters: ['left'] })
+  expect(heartbeat()).toMatchObject([{ alive: true }])
+  probe.emit({ type: 'last' })
+  probe.count(1)
+  const [last] = heartbeat()
+  expect([last!.alive, recordsOf(last!)]).toEqual([false, [{ type: 'last' }]])
+})
+
 test('a new connection gets the unchecked records and the newest of each type, with the same numbers', () => {
   const probe = writeProbe()
   for (const n of [1, 2]) probe.emit({ type: 'a', n })

@@ -18,7 +18,7 @@ import { MLFLOW_REPEAT_PATIENCE_MS } from '../../lib/backend/mlflow/limits.ts'
 import { HTTP_CALL_MS, HTTP_ISSUER_MS, HTTP_RATE_MIN, HTTP_UNSENT_BYTES_MAX } from '../../lib/http/limits.ts'
 import {
   CONSOLE_DRAIN_MS, CONSOLE_STALL_MS, DAEMON_READY_MS, MEETING_GONE_MS, SLURM_ANSWER_MS,
-  STOPPED_WAIT_MS, STOP_GRACE_MS, WATCH_INTERVAL_MS,
+  STOPPED_WAIT_MS, STOP_GRACE_MS, WATCH_CLOSELY_MS,
 } from '../../lib/launch/limits.ts'
 import { KEY_FREE_MS, LOCK_POLL_MS, LOCK_SERVERS_MS } from '../../lib/lock/limits.ts'
 import { BEAT_STALE_MS, HEAD_WAIT_MS, ID_WAIT_MS, SHELL_MS, STEP_WAIT_MS } from '../../lib/logger/limits.ts'
@@ -86,8 +86,8 @@ const DURING: Part = {
       'SIGKILL', 'test/launch/supervise.long.test.ts'],
     ['Blocked output (terminal, pipe or disk)', CONSOLE_STALL_MS, 'CONSOLE_STALL_MS',
       'Some output is dropped, with a warning', 'test/launch/console.long.test.ts'],
-    ['Restart of a dead agent or aggregator', BEAT_STALE_MS + WATCH_INTERVAL_MS,
-      'BEAT_STALE_MS + WATCH_INTERVAL_MS', 'Training is not delayed', 'test/scenario/deaths.long.test.ts'],
+    ['Restart of a dead agent or aggregator', BEAT_STALE_MS + 2 * WATCH_CLOSELY_MS,
+      'BEAT_STALE_MS + 2 * WATCH_CLOSELY_MS', 'Training is not delayed', 'test/scenario/deaths.long.test.ts'],
   ],
 }
 

@@ -11,6 +11,8 @@ export interface AdopterOptions {
   dir: string
   /** Our host name. */
   node: string
+  /** The aggregator that welcomed us last is on this node. */
+  isLocal: () => boolean
 }
 
 /** Looks at the run directory that another node's head works in, as far as it is shared (core-adopt.ts). */
@@ -32,8 +34,9 @@ export class Adopter {
   due(now: number, run: string | null, live: boolean, last: string | undefined): boolean {
     if (now - this.#lookedAt < FENCE_LOOK_MS) return false
     this.#lookedAt = now
-    const { meeting, dir, node } = this.#options
-    const shared = readShared(dir, meeting)
+    const { meeting, dir, node, isLocal } = this.#options
+    // While connected, the shared directory can only prove that another node's lock is visible from here.
+    const shared = live && (isLocal() || (run !== null && run === this.proved)) ? null : readShared(dir, meeting)
     const head = shared && { run: shared.run, here: shared.hostname === node }
     const lock = head === null ? 'unknown' : lockOf(join(dir, head.run))
     return this.#adoption.look({ now, run, head, ours: run === last, lock, live })

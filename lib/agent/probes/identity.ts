@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { readOwn, whyNotOurs } from '../../base/files.ts'
 import { native } from '../../base/native.ts'
 import { isRunning } from '../../base/platform.ts'
+import type { ProcStat } from '../../base/proc-stat.ts'
 import { bootId, pidNamespace } from '../../journal/index.ts'
 import { peerMeeting } from '../../rank/index.ts'
 import type { ProbeIdentity } from '../../record/diagnosis.ts'
@@ -77,9 +78,11 @@ export interface Presence {
   pid: number | null
 }
 
-export function presenceOf(directory: string, { identity, procStart, isPidOurs }: ProbeHeader): Presence {
+/** @param stat That of the process, if the caller has just read it. */
+export function presenceOf(directory: string, header: ProbeHeader, stat?: ProcStat | null): Presence {
+  const { identity, procStart, isPidOurs } = header
   if (isPidOurs) {
-    const alive = isRunning(identity.pid, procStart)
+    const alive = isRunning(identity.pid, procStart, stat)
     return { alive, pid: alive ? identity.pid : null }
   }
   // The kernel translates the PID of a lock's holder into our namespace.

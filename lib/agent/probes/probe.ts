@@ -3,6 +3,7 @@ import { closeSync, fstatSync, readdirSync, readSync } from 'node:fs'
 import { join } from 'node:path'
 import { monotonicMs } from '../../base/clock.ts'
 import { openOwn, readOwn } from '../../base/files.ts'
+import { statOf } from '../../base/platform.ts'
 import { parseRecord } from '../../diagnosis/engine/processes.ts'
 import type { GpuHealth, Observation, ProbeRequest } from '../../record/diagnosis.ts'
 import { secretsOf } from '../../record/secret-names.ts'
@@ -20,9 +21,12 @@ const NUMBERS_PER_BYTE = 64
 
 export function readCounters(directory: string, names: readonly string[]): Record<string, number> {
   const bytes = readOwn(join(directory, 'counters'), 8 * COUNTERS_MAX)
-  const present = names.slice(0, Math.floor(bytes.length / 8))
-  const values = present.map((name, i) => [name, bytes.readDoubleLE(8 * i)] as const)
-  return Object.fromEntries(values.filter(([, value]) => Number.isFinite(value)))
+  const present: [string, number][] = []
+  names.forEach((name, i) => {
+    const value = 8 * (i + 1) <= bytes.length ? bytes.readDoubleLE(8 * i) : NaN
+    if (Number.isFinite(value)) present.push([name, value])
+  })
+  return Object.fromEntries(present)
 }
 
 /** A process that trains on a GPU. */
@@ -89,10 +93,13 @@ export class Probe {
   /** @throws The system's error if a file cannot be read. */
   read(): void {
     // First, so that nothing can follow the records of a process that is found dead.
-    this.presence = presenceOf(this.directory, this.header)
-    if (this.presence.pid !== null) this.#os = processFacts(this.presence.pid)
-    // The exit status of a process that has gone on to another run says nothing about this one.
-    const hasLeft = readCounters(this.directory, this.header.counters)['left'] === 1
+    const stat = this.header.isPidOurs ? statOf(this.header.identity.pid) : null
+    this.presence = presenceOf(this.directory, this.header, stat)
+    if (this.presence.pid !== null) this.#os = processFacts(this.presence.pid, stat)
+    // The exit status of a process that has gone on to another run says nothing about this one. For a live
+    // process, the counters at the end of this method tell that soon enough.
+    const isUnsure = this.presence.alive !== true || this.#counters['left'] === 1
+    const hasLeft = isUnsure && readCounters(this.directory, this.header.counters)['left'] === 1
     if (hasLeft) this.presence = { alive: false, pid: null }
     else this.#readExit()
     this.#readRecords()
@@ -100,6 +107,7 @@ export class Probe {
     for (const answer of answers) this.records.add(answer.type, JSON.stringify(answer))
     this.#counters = readCounters(this.directory, this.header.counters)
     if (this.presence.alive === null && this.#counters['exited'] === 1) this.presence.alive = false
+    if (!isUnsure && this.#counters['left'] === 1) this.read()
   }
 
   request(action: ProbeRequest['action']): void {

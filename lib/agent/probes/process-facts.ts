@@ -1,13 +1,15 @@
 /** What /proc says about a probed process. It needs no ptrace rights and no cooperation of the process. */
 import { procFile, statOf } from '../../base/platform.ts'
+import type { ProcStat } from '../../base/proc-stat.ts'
 import type { ProcessFacts } from '../../record/diagnosis.ts'
 
 /** /proc counts time in units of USER_HZ, which is 100 on every architecture that Node supports. */
 const MS_PER_TICK = 10
 
-export function processFacts(pid: number): ProcessFacts {
+/** @param stat That of the process, if the caller has just read it. */
+export function processFacts(pid: number, stat: ProcStat | null = null): ProcessFacts {
   const mainThread = `${pid}/task/${pid}`
-  const [whole, main] = [statOf(pid), statOf(mainThread)]
+  const [whole, main] = [stat ?? statOf(pid), statOf(mainThread)]
   const status = procFile(`${pid}/status`)
   // Anonymous memory where the kernel tells it: journals and memory-mapped datasets are no leak.
   const rssKiB = (/^RssAnon:\s+(\d+)/m.exec(status) ?? /^VmRSS:\s+(\d+)/m.exec(status))?.[1]

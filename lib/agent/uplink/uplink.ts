@@ -12,7 +12,7 @@ import { slackOf } from '../../base/cadence.ts'
 import { monotonicMs, wallMs } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { FileSender } from '../files/file-sender.ts'
-import { CALM_FLIGHT_BYTES } from '../limits.ts'
+import { CALM_FLIGHT_BYTES, QUIET_INTERVAL_MS } from '../limits.ts'
 import type { Departure, InstanceId } from '../../record/index.ts'
 import { connectDealer, type Dealer } from '../../transport/index.ts'
 import {
@@ -78,12 +78,13 @@ export class Uplink {
     this.#options = options
   }
 
-  /** Time passes. */
-  tick(now: number): void {
+  /** Time passes. `isQuiet`: see scan-schedule.ts. */
+  tick(now: number, isQuiet: boolean): void {
     const feeds = [...this.#options.feeds.values()]
     this.core.slack = slackOf(worldSizeOf(feeds))
     this.#do({ type: 'tick' })
-    if (this.core.live && now - this.#beatAt >= heartbeatMs(feeds)) this.#beat(now)
+    const intervalMs = Math.max(heartbeatMs(feeds), isQuiet ? QUIET_INTERVAL_MS : 0)
+    if (this.core.live && now - this.#beatAt >= intervalMs) this.#beat(now)
   }
 
   /** A trainer waits at its exit: asks the aggregator to end the run as soon as these ranks have ended. */

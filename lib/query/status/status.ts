@@ -6,7 +6,7 @@ import { ANY_START } from '../../base/platform.ts'
 import { CHECKS_OFF, checksOffField, offWithoutProc } from '../../diagnosis/engine/checks-off.ts'
 import { PHASE_TIMES, phasesField } from '../../diagnosis/phases/tracker.ts'
 import { isOfEntries, isOfEvents, takesFilesOnly } from '../../backend/index.ts'
-import { inodeOf, stampOf } from '../../ledger/run-directory.ts'
+import { identityOf } from '../../ledger/run-directory.ts'
 import { consolePath, ledgerPath } from '../../ledger/run-paths.ts'
 import { procStart } from '../../journal/index.ts'
 import { coordinatesOf } from '../../record/mesh.ts'
@@ -129,7 +129,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     dir, host: hostname(), term, state: session.state, status: session.status ?? settled?.status ?? null,
     reason: session.reason, fault: fault || null, ...session.aliases?.[0] && { aliases: session.aliases },
     ...damages.length === 0 ? {} : { damages }, ranks: largestWorldSize(state.roster, state.timeline),
-    ledger: { entries: state.pos, inode: inodeOf(ledgerPath(dir)), stamp: stampOf(ledgerPath(dir)) },
+    ledger: { entries: state.pos, ...identityOf(ledgerPath(dir)) },
     ...launchViews(state.timeline), ...continuationsOf(state), ...stageOf(state), ...historyFields(state),
     ...roles.length > 0 && { roles }, ...forkOf(state),
     ...times, ...queuedField(lifetimes, times.endedAt), updatedAt: now,
