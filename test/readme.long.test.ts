@@ -122,6 +122,7 @@ describe('what README and guide say is what the code says', () => {
     `normally the last ${limits.DRAIN_INTERVAL_MS} ms, or up to ${seconds(limits.FLUSH_MS_MAX)} in`,
     `adds up to ${seconds(limits.NETWORK_COMMIT_MS)}`,
     `warns after ${seconds(limits.HEAD_WARNING_MS)}`,
+    `keep their data and warn after ${seconds(limits.HEAD_WARNING_MS)}`,
     `SIGTERM and, ${seconds(limits.STOP_GRACE_MS)} later, SIGKILL`,
   ]
 
@@ -155,7 +156,8 @@ describe('what README and guide say is what the code says', () => {
   test('options are those of the commands', async () => {
     const commands = ['run', 'status', 'export', 'audit', 'sync', 'doctor', 'console', 'drill', 'compare']
     const helps = await Promise.all(commands.map((command) => place.run([command, '--help'])))
-    const known = helps.map(({ stdout }) => stdout).join('')
+    const ofPyTorch = '--rdzv-id --dist-url '
+    const known = helps.map(({ stdout }) => stdout).join('') + ofPyTorch
     // What follows -- is the launcher's.
     const named = [...prose.matchAll(/`[^`]*`/g)].map(([code]) => code.split(' -- ')[0]!)
       .flatMap((code) => code.match(/--[a-z-]+/g) ?? [])
