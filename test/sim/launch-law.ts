@@ -21,7 +21,12 @@ export function launchesOf(ledger: Ledger, scenario: Scenario): Map<string, numb
         : [[one.instance, one.launch.order] as const],
     ),
   )
-  if (!isEvident(scenario)) return found
+  // If a delay has split the job over two runs, each lacks the ranks that tell its launches apart.
+  const isSplit = scenario.jobs[0]!.lives.some(
+    ({ journal: { sender } }) =>
+      state.roster.get(sender.instance) === undefined && scenario.laws.durable(sender.instance) > 0,
+  )
+  if (isSplit || !isEvident(scenario)) return found
   const lives = scenario.jobs[0]!.lives.filter(({ journal }) => found.has(journal.sender.instance))
   const told = ({ journal }: Life): number => found.get(journal.sender.instance)!
   for (const a of lives) {
