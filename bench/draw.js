@@ -4,7 +4,6 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { benchPath, pageBeside } from './kit.js'
 import { figureOf, pageOf } from './page.js'
-import { RATE_TRIALS } from './rate.js'
 import { readmeWords } from './report.js'
 
 const { values, positionals: [path] } = parseArgs({
@@ -13,12 +12,11 @@ const { values, positionals: [path] } = parseArgs({
 const read = (file) => JSON.parse(readFileSync(file, 'utf8'))
 
 if (values.readme) {
-  const results = RATE_TRIALS.map(({ name }) => read(benchPath(`results/${name}.json`)))
-  const result = { rows: results.flatMap(({ rows }) => rows) }
-  const [{ machine, date }] = results
+  const result = read(benchPath('results/steady.json'))
+  const { machine, date } = result
   const where = `${machine.cores} × ${machine.cpu}, ${date.slice(0, 10)}`
   const figure = benchPath('results/cpu.svg')
-  writeFileSync(figure, figureOf(result, `Lower is better. ${where}, bench/results/rate-*.json`))
+  writeFileSync(figure, figureOf(result, `Lower is better. ${where}, bench/results/steady.json`))
   const readme = benchPath('../README.md')
   writeFileSync(readme, readmeWords(readFileSync(readme, 'utf8'), result))
   console.log(figure, readme)

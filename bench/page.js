@@ -5,8 +5,8 @@
  */
 import * as echarts from 'echarts'
 import { REFERENCE, format, keyOf, median, ratios, rounded, spread } from './figures.js'
-import { curvesOf, RANKS, ranksText, RATES } from './rate.js'
 import { describeMachine, FIGURE_TITLE, referencesOf, twoDigits } from './report.js'
+import { curvesOf, RANKS, ranksText, RATES } from './steady.js'
 
 const WIDTH = 720
 const BAR = 26
@@ -74,22 +74,17 @@ function lineOf({ peer, points }, panel) {
   return {
     type: 'line', name: peer, xAxisIndex: panel, yAxisIndex: panel, symbol, symbolSize: 9, silent: true,
     z: isOurs(peer) ? 4 : 3, itemStyle: { color }, lineStyle: { width: isOurs(peer) ? 3.5 : 1.5 },
-    data: points.map(({ rate, cpu, keepsUp }) => ({
-      value: [rate, cpu], itemStyle: keepsUp ? {} : { color: PAPER, borderColor: color, borderWidth: 1.5 },
-    })),
+    data: points.map(({ rate, cpu }) => [rate, cpu]),
   }
 }
 
-/** The lines below a panel: where rankzero takes more CPU than a peer, and which peers fall behind. */
+/** The lines below a panel: where rankzero takes more CPU than a peer. */
 function notesOf(curves) {
   const own = curves.find(({ peer }) => isOurs(peer)).points
   const note = (start, texts) => texts.length > 0 ? [`${start} ${texts.join(', ')} steps/s`] : []
-  return [
-    ...curves.flatMap(({ peer, points }) => note(`rankzero loses to ${peer} at`,
-      points.filter(({ cpu }, i) => cpu < own[i].cpu).map(({ rate }) => twoDigits(rate)))),
-    ...curves.flatMap(({ peer, points }) => note(`${peer} achieves`, points.filter(({ keepsUp }) => !keepsUp)
-      .map(({ rate, achieved }) => `${twoDigits(achieved)} of ${twoDigits(rate)}`))),
-  ].map((line) => line.replace(' 1 steps', ' 1 step'))
+  return curves.flatMap(({ peer, points }) => note(`rankzero loses to ${peer} at`,
+    points.filter(({ cpu }, i) => cpu < own[i].cpu).map(({ rate }) => twoDigits(rate))),
+  ).map((line) => line.replace(' 1 steps', ' 1 step'))
 }
 
 /** CPU against the logging rate, with a panel for each number of ranks. It turns dark with its page. */
@@ -111,7 +106,7 @@ export function figureOf(result, source) {
     animation: false, textStyle: TEXT, backgroundColor: PAPER,
     title: [
       title(FIGURE_TITLE, 8, 8, 15, 'bold'), title(source, 8, 30),
-      title('Hollow points: the peer cannot keep up, and its CPU is extrapolated to the requested rate.',
+      title('Each peer runs on every rank. Most wandb and Comet users log from one rank, as on the left.',
         8, height - 28),
       ...RANKS.flatMap((ranks, i) => [
         title(`${ranksText(ranks)} × 10 metrics`, leftOf(i), PANEL.top - 26, 13, 'bold'),

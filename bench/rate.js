@@ -1,15 +1,12 @@
-/** The trials of CPU against the logging rate. "CPU by logging rate" in details.md has the method. */
+/** The trials of CPU at high logging rates. "High logging rates" in details.md has the method. */
 import { availableParallelism } from 'node:os'
-import { median } from './figures.js'
+import { RANKS, ranksText } from './steady.js'
 
 export const RATES = [1, 10, 100, 1000]
-export const RANKS = [1, 8]
 const PEERS = ['rankzero', 'wandb', 'comet', 'jsonl']
 /** The default is the interval of wandb's system metrics. */
 const SECONDS = Number(process.env.BENCH_RATE_SECONDS ?? 15)
 const WARM_UP_S = Math.min(5, SECONDS)
-/** A peer keeps up if it achieves this share of the rate. */
-const KEEPS_UP = 0.95
 
 const sumOf = ({ trainers }, key) => trainers.reduce((sum, trainer) => sum + trainer[key], 0)
 const stepsOf = (job) => sumOf(job, 'steps')
@@ -48,9 +45,6 @@ const measuresAt = (rate) =>
     { unit, better, of: (jobs) => costAt(jobs, rate)[key] },
   ])
 
-/** @param {number} ranks */
-export const ranksText = (ranks) => (ranks === 1 ? '1 rank' : `${ranks} ranks`)
-
 const JOB = { steps: 0, seconds: SECONDS, warmupS: WARM_UP_S, settleMs: 0, limitS: 300 + 4 * SECONDS }
 
 export const RATE_TRIALS = RANKS.map((world) => ({
@@ -59,27 +53,6 @@ export const RATE_TRIALS = RANKS.map((world) => ({
   peers: PEERS,
   jobs: Object.fromEntries(RATES.map((rate) => [rate, { ...JOB, world, rate }])),
   fixed: ['ranks', 'rate'],
-  measures: Object.fromEntries(RATES.flatMap(measuresAt)),
+  // The slower jobs are the baseline. Their own CPU is mostly warm-up, so `steady` measures those rates.
+  measures: Object.fromEntries(RATES.slice(2).flatMap(measuresAt)),
 }))
-
-/**
- * Each peer's medians at each rate. Throws if one is missing, which a chart would hide.
- * @param {{ rows: object[] }} result
- * @param {number} ranks
- */
-export function curvesOf({ rows }, ranks) {
-  const trial = `rate-${ranks}`
-  function medianOf(peer, measure) {
-    const row = rows.find((each) => each.trial === trial && each.peer === peer && each.measure === measure)
-    const value = median(row?.samples ?? [])
-    if (value === null) throw new Error(`${trial} has no '${measure}' for ${peer}: measure it again`)
-    return value
-  }
-  return PEERS.map((peer) => ({
-    peer,
-    points: RATES.map((rate) => {
-      const achieved = medianOf(peer, `achieved at ${rate}`)
-      return { rate, cpu: medianOf(peer, `CPU at ${rate}`), achieved, keepsUp: achieved >= KEEPS_UP * rate }
-    }),
-  }))
-}

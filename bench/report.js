@@ -1,6 +1,6 @@
 /** Results as text: one Markdown table per trial, peers side by side under each measure. Pure. */
 import { REFERENCE, compare, format, keyOf, median, ratios, spread } from './figures.js'
-import { curvesOf, RANKS, ranksText, RATES } from './rate.js'
+import { curvesOf, RANKS, ranksText, RATES } from './steady.js'
 
 export function tableOf(header, rows) {
   const widthOf = (_, column) => Math.max(...[header, ...rows].map((row) => [...row[column]].length))
@@ -80,16 +80,14 @@ export function resultsByTrial(result) {
 }
 
 const FIGURE = 'bench/results/cpu.svg'
-export const FIGURE_TITLE = 'CPU of all processes, with indexing, in % of a core'
+export const FIGURE_TITLE = 'CPU of all processes of a long job, with indexing, in % of a core'
 
 export const twoDigits = (value) => Number(value.toPrecision(2)).toLocaleString('en')
-const pointText = ({ cpu, achieved, keepsUp }) => (
-  twoDigits(cpu) + (keepsUp ? '' : ` (extrapolated from ${twoDigits(achieved)} steps/s)`))
 
 /** The README's line with the figure, its words and its source; a README without that line is an error. */
 export function readmeWords(text, result) {
   const panels = RANKS.map((ranks) => `${ranksText(ranks)}: ` + curvesOf(result, ranks)
-    .map(({ peer, points }) => `${peer} ${points.map(pointText).join(', ')}`).join('; '))
+    .map(({ peer, points }) => `${peer} ${points.map(({ cpu }) => twoDigits(cpu)).join(', ')}`).join('; '))
   const rates = RATES.map(twoDigits).join(', ')
   const line = `![${FIGURE_TITLE}, at ${rates} steps/s. ${panels.join('. ')}](${FIGURE})`
   const known = text.split('\n').findIndex((each) => each.endsWith(`(${FIGURE})`))

@@ -12,6 +12,7 @@ import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { startConcurrently } from './concurrent.js'
 import { runJob } from './job.js'
 import { benchPath, NODE, pageBeside, RANKZERO_CLI, remove, runJson, WHEEL } from './kit.js'
 import { commit, describeMachine, load } from './machine.js'
@@ -95,7 +96,25 @@ async function runPeer(trial, peer, round, { ranks, rate }) {
     const world = ranks !== null && !trial.fixed?.includes('ranks') ? { world: ranks } : {}
     jobs[name] = await runJob(peerNamed(peer), { ...plan, ...world, ...paced })
   }
-  return Object.fromEntries(Object.entries(trial.measures).map(([key, { of }]) => [key, of(jobs)]))
+  return measuresOf(trial, jobs)
+}
+
+const measuresOf = ({ measures }, jobs) =>
+  Object.fromEntries(Object.entries(measures).map(([key, { of }]) => [key, of(jobs)]))
+
+/** Returns what measures a pair of trial and peer. The first pair of a concurrent trial runs them all. */
+function runnerOf(pairs, round, options) {
+  const started = new Map()
+  return async (trial, peer) => {
+    if (trial.script) return runScript(trial, peer)
+    if (!trial.isConcurrent) return runPeer(trial, peer, round, options)
+    if (!started.has(trial)) {
+      const peers = pairs.filter((pair) => pair.trial === trial).map((pair) => peerNamed(pair.peer))
+      started.set(trial, startConcurrently(trial, peers))
+      await Promise.allSettled(started.get(trial).values())
+    }
+    return measuresOf(trial, await started.get(trial).get(peer))
+  }
 }
 
 /** Every pair of trial and peer, `rounds` times; samples by row, null where a job failed. */
@@ -115,10 +134,11 @@ async function runAll(trials, options) {
   const [failures, broken] = [[], []]
   for (let round = 0; round < options.rounds; round++) {
     const turn = [...todo.slice(round % todo.length), ...todo.slice(0, round % todo.length)]
+    const measure = runnerOf(todo, round, options)
     for (const [index, { trial, peer }] of turn.entries()) {
       const what = `${trial.name} of ${peer}`
       const begun = performance.now()
-      const measured = await (trial.script ? runScript(trial, peer) : runPeer(trial, peer, round, options))
+      const measured = await measure(trial, peer)
         .catch((error) => { (trial.mayFail ? broken : failures).push(`${what}: ${error.message}`) })
       const seconds = ((performance.now() - begun) / 1000).toFixed(1)
       const place = `round ${round + 1} of ${options.rounds}, ${index + 1} of ${turn.length}`

@@ -10,7 +10,8 @@ limited: what was left after limitS was killed. daemons: where the plan has wind
 start, the share of a core that agent and aggregator each took in that time, and their memory at its end.
 largestMB: peak RSS of the largest process. With sharedNetwork in the plan, the command stays in the caller's
 network, so that the caller can send it requests. barrierCpuS: with a number of barriers in the plan, the CPU
-seconds so far when all trainers had reached each (see drive.py).
+seconds so far when all trainers had reached each (see drive.py). derivedBytes: the part of diskBytes that
+rankzero's indexer wrote.
 
 We are the reaper of all orphans, so that no daemon is lost from the account.
 """
@@ -146,13 +147,17 @@ def kill(pids):
             continue  # gone since we looked
 
 
-def files_of(folder):
+def is_derived(path):
+    return "/derived/" in path or ".parquet" in os.path.basename(path)
+
+
+def files_of(folder, is_counted=os.path.isfile):
     """Bytes on disk as the file system counts them, and how many files."""
     sizes = []
     for base, _, names in os.walk(folder):
         for name in names:
             path = os.path.join(base, name)
-            if os.path.isfile(path) and not os.path.islink(path):
+            if is_counted(path) and not os.path.islink(path):
                 sizes.append(os.stat(path).st_blocks * 512)
     return sum(sizes), len(sizes)
 
@@ -236,7 +241,7 @@ def account(plan):
         "cpuS": children_cpu() - cpu_before, "peakMB": peak, "processes": processes, "daemons": daemons,
         "wireBytes": loopback_bytes() - wire_before if isolated else None, "diskBytes": disk, "files": files,
         "largestMB": resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss / 1024,
-        "barrierCpuS": barrier_cpu,
+        "barrierCpuS": barrier_cpu, "derivedBytes": files_of(plan["dir"], is_derived)[0],
     }
 
 

@@ -1,4 +1,5 @@
 /** Trials of what only rankzero has, as data: scripts of trials/, each in a fresh process. */
+import { BUDGETS as FILE_BUDGETS } from './file-operations.js'
 import { TRIAL as FILES } from './growth/files.js'
 import { TRIAL as LOGS } from './growth/logs.js'
 import { TRIAL as NAMES } from './growth/names.js'
@@ -240,6 +241,12 @@ export const OWN_TRIALS = [
   own({
     name: 'syncs', title: 'fsync calls of 4 ranks on a network file system', script: 'syncs.js',
     measures: { logging: lower('calls/s', '≤ 5'), idle: lower('calls/s', '≤ 1') },
+  }),
+  own({
+    name: 'file-operations', title: 'operations of a keyed job on a shared disk, by ranks × steps per second',
+    script: 'file-operations.js',
+    measures: Object.fromEntries(['1 × 0.1', '4 × 10'].flatMap((job) =>
+      Object.entries(FILE_BUDGETS).map(([kind, most]) => [`${job}, ${kind}`, lower('per hour', `≤ ${most}`)]))),
   }),
   own({
     name: 'bucket-write', title: '8 ranks × 30 metrics × 2 steps/s to a bucket', script: 'bucket-write.js',

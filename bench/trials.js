@@ -11,6 +11,7 @@
 import { BURST, CHECKPOINTS, DAEMONS, EXIT, LOG, LOOP, LOSS, TREE } from './measures.js'
 import { PEERS } from './peers.js'
 import { RATE_TRIALS } from './rate.js'
+import { STEADY_TRIAL } from './steady.js'
 import { OWN_TRIALS } from './trials-own.js'
 
 const named = (isMeant) => PEERS.filter(isMeant).map(({ name }) => name)
@@ -61,6 +62,7 @@ const DIGITS = { script: 'digits.py', steps: 3600, world: REDUCING_RANKS }
 
 export const TRIALS = [
   ...logTrials,
+  STEADY_TRIAL,
   ...RATE_TRIALS,
   {
     name: 'tree',

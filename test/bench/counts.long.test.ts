@@ -3,18 +3,20 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { BUDGETS, countFileOperations } from '../../bench/file-operations.js'
 import { statusGrowth } from '../../bench/growth/restarts.js'
 import { firstPageMB, PAGE_MB } from '../../bench/growth/runs.js'
-import { benchPath, runJson } from '../../bench/kit.js'
+import { runJob } from '../../bench/job.js'
 import { DISK_LIMIT, USUAL } from '../../bench/long/definitions.js'
 import { diskUse, syncedRun } from '../../bench/long/operations.js'
 import { METRIC } from '../../bench/long/values.js'
 import { Workspace } from '../../bench/long/workspace.js'
+import { peerNamed } from '../../bench/peers.js'
+import { TRIALS } from '../../bench/trials.js'
 import type { Ledger } from '../../lib/ledger/index.ts'
 import { historyOf } from '../../lib/query/history.ts'
 import { openToRead } from '../../lib/query/index.ts'
 import { rows } from '../../lib/query/tables/export-rows.ts'
-import { scratch } from '../journal/helpers.ts'
 import { envOf, PYTHON } from '../python/kit.ts'
 import { overviewOf } from '../query/overview-kit.ts'
 import { CLI, Place, TRAINER } from '../scenario/harness.ts'
@@ -48,18 +50,12 @@ test('a run of 40,000 steps takes few bytes per point, and its rows and charts r
   }))
 
 test('a burst takes few bytes per point on disk', async () => {
-  const flags = [
-    '--peers',
-    'rankzero',
-    '--rounds',
-    '1',
-    '--json',
-    '--out',
-    join(scratch('disk'), 'tree.json'),
-  ]
-  const result = await runJson([process.execPath, benchPath('run.js'), 'tree', ...flags])
-  const { samples } = result.rows.find(({ measure }: { measure: string }) => measure === 'disk')
-  expect(samples[0]).toBeLessThanOrEqual(4.15)
+  const { jobs, measures } = TRIALS.find(({ name }) => name === 'tree')
+  const idle = await runJob(peerNamed('rankzero'), jobs.idle)
+  const full = await runJob(peerNamed('rankzero'), jobs.full)
+  // On a busy machine, the burst lasts long enough to be indexed. The test above limits those files.
+  full.tree.diskBytes -= full.tree.derivedBytes
+  expect(measures.disk.of({ idle, full })).toBeLessThanOrEqual(4.15)
 })
 
 test('status.json stays small after 30 launches', async () => {
@@ -98,6 +94,19 @@ test('a job starts three processes, and syncs a network disk by the second, not 
   expect(started.sort()).toEqual(['agent', 'aggregator', 'run'])
   // A slower machine gets a larger allowance. The start and the end take about 100 calls.
   expect(calls.match(/ f(data)?sync\(/g)!.length).toBeLessThanOrEqual(130 + (5 * ms) / 1000)
+})
+
+test('a quiet job with a key spares the shared disk', async () => {
+  const { creations, renames, lookups } = await countFileOperations({
+    ranks: 4,
+    rate: 10,
+    warmUpS: 15,
+    windowS: 20,
+  })
+  // The status and the key's heartbeat go on, so less would mean that the calls were not seen.
+  expect(Math.min(creations, renames, lookups)).toBeGreaterThan(500)
+  expect(Math.max(creations, renames)).toBeLessThanOrEqual(BUDGETS.creations)
+  expect(lookups).toBeLessThanOrEqual(BUDGETS.lookups)
 })
 
 test('30 instant trials start at most 6 daemons, and a loop over their runs one reader', async () => {

@@ -1,7 +1,6 @@
 /** Short jobs of a simulated logger with known costs must give the CPU of its long job. */
 import { expect, test } from 'vitest'
-import { costAt, RATE_TRIALS, RATES } from '../../bench/rate.js'
-import { readmeWords } from '../../bench/report.js'
+import { costAt, RATES } from '../../bench/rate.js'
 
 /** CPU seconds: `idle` per second, `startup` and `exit` once, and the others per step of a rank. */
 const COSTS = { startup: 7, exit: 2, idle: 0, call: 0, flush: 0, sync: 0 }
@@ -39,26 +38,4 @@ test.each([
     total: expect.closeTo(400),
     achieved: expect.closeTo(achieved),
   })
-})
-
-test("the README's caption marks a missed rate, and needs its line and every figure", () => {
-  const rows = RATE_TRIALS.flatMap(({ name: trial, peers }) =>
-    peers.flatMap((peer) =>
-      RATES.flatMap((rate) => [
-        { trial, peer, measure: `CPU at ${rate}`, samples: [rate / 2] },
-        {
-          trial,
-          peer,
-          measure: `achieved at ${rate}`,
-          samples: [Math.min(rate, peer === 'wandb' ? 400 : 990)],
-        },
-      ]),
-    ),
-  )
-  const readme = 'a\n![old](bench/results/cpu.svg)\nb'
-  const updated = readmeWords(readme, { rows })
-  expect(updated).toMatch(/^a\n!\[.*\]\(bench\/results\/cpu\.svg\)\nb$/)
-  expect(updated).toContain('rankzero 0.5, 5, 50, 500; wandb 0.5, 5, 50, 500 (extrapolated from 400 steps/s)')
-  expect(() => readmeWords('a\nb', { rows })).toThrow('no line')
-  expect(() => readmeWords(readme, { rows: rows.slice(1) })).toThrow("rate-1 has no 'CPU at 1' for rankzero")
 })

@@ -3,8 +3,8 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { curvesOf, RANKS } from '../../bench/rate.js'
 import { readmeWords, resultsByTrial } from '../../bench/report.js'
+import { curvesOf, RANKS } from '../../bench/steady.js'
 import { TRIALS } from '../../bench/trials.js'
 
 interface Row { trial: string; peer: string; measure: string; samples: number[] }
@@ -16,7 +16,7 @@ const resultOf = (trial: string): Result => JSON.parse(read(`bench/results/${tri
 
 describe("the README's figure", () => {
   const figure = read('bench/results/cpu.svg')
-  const published = (): { rows: Row[] } => ({ rows: RANKS.flatMap((n) => resultOf(`rate-${n}`).rows) })
+  const published = (): { rows: Row[] } => resultOf('steady')
 
   test('has every published point, on one logarithmic scale for both panels', () => {
     const markers =
@@ -25,7 +25,7 @@ describe("the README's figure", () => {
     const drawn = [...figure.matchAll(markers)].map(([, y, curve, point]) => (
       { y: Number(y), power: Math.log10(curves[Number(curve)]!.points[Number(point)]!.cpu) }
     )).toSorted((a, b) => a.power - b.power)
-    expect(drawn).toHaveLength(32)
+    expect(drawn).toHaveLength(24)
     const [low, high] = [drawn[0]!, drawn.at(-1)!]
     const scale = (low.y - high.y) / (high.power - low.power)
     expect(scale).toBeGreaterThan(0)
@@ -34,7 +34,7 @@ describe("the README's figure", () => {
   test('and its words are drawn from the kept result', () => {
     const readme = read('README.md')
     expect(readmeWords(readme, published())).toBe(readme)
-    expect(figure).toContain('bench/results/rate-')
+    expect(figure).toContain('bench/results/steady.json')
     for (const { peer } of published().rows) expect(figure).toContain(`>${peer}<`)
   })
 })
