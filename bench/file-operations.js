@@ -1,4 +1,4 @@
-/** Counts the operations of a keyed job on a shared disk. A preloaded library makes a local one look like NFS. */
+/** Counts a keyed job's operations on a shared disk. A preloaded library makes a local one look like NFS. */
 import assert from 'node:assert/strict'
 import { execFile, execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs'

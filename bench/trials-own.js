@@ -245,8 +245,8 @@ export const OWN_TRIALS = [
   own({
     name: 'file-operations', title: 'operations of a keyed job on a shared disk, by ranks × steps per second',
     script: 'file-operations.js',
-    measures: Object.fromEntries(['1 × 0.1', '4 × 10'].flatMap((job) =>
-      Object.entries(FILE_BUDGETS).map(([kind, most]) => [`${job}, ${kind}`, lower('per hour', `≤ ${most}`)]))),
+    measures: Object.fromEntries(['1 × 0.1', '4 × 10'].flatMap((job) => Object.entries(FILE_BUDGETS)
+      .map(([kind, most]) => [`${job}, ${kind}`, lower('per hour', `≤ ${most}`)]))),
   }),
   own({
     name: 'bucket-write', title: '8 ranks × 30 metrics × 2 steps/s to a bucket', script: 'bucket-write.js',

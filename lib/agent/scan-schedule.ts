@@ -1,8 +1,8 @@
 /**
  * When the agent scans its node for new journals, deaths and questions.
  *
- * A scan costs a dozen system calls per rank, and a training job only logs for days. So a quiet job is scanned
- * less often, and one `stat` of the shared-memory directory tells when a process adds a file.
+ * A scan costs a dozen system calls per rank, and a job only logs for days. So a quiet job is scanned less
+ * often, and one `stat` of the shared-memory directory tells when a process adds a file.
  */
 import { statSync } from 'node:fs'
 import { QUIET_AFTER_MS } from '../base/limits.ts'

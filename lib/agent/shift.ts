@@ -199,7 +199,8 @@ export class Shift {
       feeds, uplink: this.#uplink, seeker: this.#seeker, exitTimeoutMs: options.exitTimeoutMs,
       isJobLogging: job.isLogging, isUploading: () => fileSender.isBusy, uploads,
     })
-    const adopter = new Adopter({ get meeting() { return head() }, dir, node, isLocal: () => this.#uplink.isLocal })
+    const isLocal = (): boolean => this.#uplink.isLocal
+    const adopter = new Adopter({ get meeting() { return head() }, dir, node, isLocal })
     const start = (how: HeadStart): void => {
       const begunAt = least(this.#owned().map(({ origin }) => origin.startedAt))
       const worker = this.#owned().find(({ origin }) => origin.role === 'worker')?.origin.pid

@@ -17,7 +17,7 @@ export interface Part {
   /** An entry is durable, and has been applied to the state. */
   applied?(entry: Entry, batch?: Batch): void
   /**
-   * Called about once a second or more often, but not while the ledger cannot be written or a fork is being copied.
+   * Called at least about once a second, except while the ledger cannot be written or a fork is copied.
    *
    * @param isEnding The run has begun to drain, so `finish` is about to be called or has been.
    */

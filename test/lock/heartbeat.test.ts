@@ -1,4 +1,4 @@
-/** The holder file of a key tells other runs, also of earlier releases, when the key of a crashed run is free. */
+/** A key's holder file tells other runs, also of earlier releases, when a crashed run's key is free. */
 import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'

@@ -1,4 +1,4 @@
-/** After five seconds of nothing but logging, every process polls less. Each kind of request must still arrive. */
+/** After five seconds of only logging, every process polls less. Each kind of request must still arrive. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'

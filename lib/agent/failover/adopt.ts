@@ -36,7 +36,8 @@ export class Adopter {
     this.#lookedAt = now
     const { meeting, dir, node, isLocal } = this.#options
     // While connected, the shared directory can only prove that another node's lock is visible from here.
-    const shared = live && (isLocal() || (run !== null && run === this.proved)) ? null : readShared(dir, meeting)
+    const isKnown = live && (isLocal() || (run !== null && run === this.proved))
+    const shared = isKnown ? null : readShared(dir, meeting)
     const head = shared && { run: shared.run, here: shared.hostname === node }
     const lock = head === null ? 'unknown' : lockOf(join(dir, head.run))
     return this.#adoption.look({ now, run, head, ours: run === last, lock, live })
