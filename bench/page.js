@@ -106,7 +106,7 @@ export function figureOf(result, source) {
     animation: false, textStyle: TEXT, backgroundColor: PAPER,
     title: [
       title(FIGURE_TITLE, 8, 8, 15, 'bold'), title(source, 8, 30),
-      title('Each peer runs on every rank. Most wandb and Comet users log from one rank, as on the left.',
+      title('Each peer runs on every rank. Most wandb users log from one rank, as on the left.',
         8, height - 28),
       ...RANKS.flatMap((ranks, i) => [
         title(`${ranksText(ranks)} × 10 metrics`, leftOf(i), PANEL.top - 26, 13, 'bold'),

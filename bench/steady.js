@@ -4,7 +4,8 @@ import { median } from './figures.js'
 /** Those of the chart. The trial also has jobs that log nothing. */
 export const RATES = [0.1, 1, 10]
 export const RANKS = [1, 8]
-const PEERS = ['rankzero', 'wandb', 'comet', 'jsonl']
+/** Not Comet: 36 of its clients keep two cores busy with their startup until the window begins. */
+const PEERS = ['rankzero', 'wandb', 'jsonl']
 /** Node has compiled its hot code by then, and the window holds two indexing passes. */
 export const [WARM_UP_S, WINDOW_S] = (process.env.BENCH_STEADY_SECONDS ?? '290,550').split(',').map(Number)
 /** The most that rankzero may take, relative to wandb, by job. */

@@ -25,7 +25,7 @@ describe("the README's figure", () => {
     const drawn = [...figure.matchAll(markers)].map(([, y, curve, point]) => (
       { y: Number(y), power: Math.log10(curves[Number(curve)]!.points[Number(point)]!.cpu) }
     )).toSorted((a, b) => a.power - b.power)
-    expect(drawn).toHaveLength(24)
+    expect(drawn).toHaveLength(18)
     const [low, high] = [drawn[0]!, drawn.at(-1)!]
     const scale = (low.y - high.y) / (high.power - low.power)
     expect(scale).toBeGreaterThan(0)
