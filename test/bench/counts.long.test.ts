@@ -21,6 +21,12 @@ import { envOf, PYTHON } from '../python/kit.ts'
 import { overviewOf } from '../query/overview-kit.ts'
 import { CLI, Place, TRAINER } from '../scenario/harness.ts'
 
+interface Trial {
+  name: string
+  jobs: Record<'idle' | 'full', Parameters<typeof runJob>[1]>
+  measures: { disk: { of: (jobs: object) => number } }
+}
+
 function entriesRead(dir: string, read: (ledger: Ledger) => void): number {
   const ledger = openToRead(dir)
   const entries = ledger.entries.bind(ledger)
@@ -50,7 +56,7 @@ test('a run of 40,000 steps takes few bytes per point, and its rows and charts r
   }))
 
 test('a burst takes few bytes per point on disk', async () => {
-  const { jobs, measures } = TRIALS.find(({ name }) => name === 'tree')
+  const { jobs, measures } = (TRIALS as unknown as Trial[]).find(({ name }) => name === 'tree')!
   const idle = await runJob(peerNamed('rankzero'), jobs.idle)
   const full = await runJob(peerNamed('rankzero'), jobs.full)
   // On a busy machine, the burst lasts long enough to be indexed. The test above limits those files.

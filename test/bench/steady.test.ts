@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { readmeWords } from '../../bench/report.js'
 import { cpuOf, RANKS, RATES, STEADY_TRIAL } from '../../bench/steady.js'
 
-const jobOf = (windowSteps: number): object => ({
+const jobOf = (windowSteps: number) => ({
   tree: { barrierCpuS: [7, 19, 30], cpuS: 99 },
   trainers: [
     { windowSteps: 550, windowS: 550 },

@@ -52,12 +52,12 @@ it.each([30_010, 30_500, 30_990])('frees the key 9 to 10 s after a crash at %d m
   const { dir, hold } = await held()
   await vi.advanceTimersByTimeAsync(crashAt)
   hold.release()
-  const next = vi.fn<(hold: KeyHold) => void>((taken) => taken.release())
-  void acquire(dir, 'b').then(next)
+  const onTaken = vi.fn<(hold: KeyHold) => void>((taken) => taken.release())
+  void acquire(dir, 'b').then(onTaken)
   await vi.advanceTimersByTimeAsync(8950)
-  expect(next).not.toHaveBeenCalled()
+  expect(onTaken).not.toHaveBeenCalled()
   await vi.advanceTimersByTimeAsync(1350)
-  expect(next).toHaveBeenCalledOnce()
+  expect(onTaken).toHaveBeenCalledOnce()
 })
 
 it('an empty object can be read back', () => {
