@@ -1,11 +1,12 @@
 /** Counts a keyed job's operations on a shared disk. A preloaded library makes a local one look like NFS. */
 import assert from 'node:assert/strict'
-import { execFile, execFileSync } from 'node:child_process'
+import { execFile } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { benchPath, RANKZERO, readStatus, remove } from './kit.js'
+import { RANKZERO, readStatus, remove } from './kit.js'
+import { straceOnNetworkDisk } from './network-disk.js'
 
 /** Per hour. */
 export const BUDGETS = { creations: 5500, lookups: 35_000 }
@@ -35,21 +36,10 @@ function kindOf(call) {
  */
 export async function countFileOperations({ ranks, rate, warmUpS, windowS }) {
   const [root, shm] = [tmpdir(), '/dev/shm'].map((parent) => mkdtempSync(join(parent, 'rankzero-bench-')))
-  const [library, trace, disk] = ['network.so', 'trace', 'disk'].map((name) => join(root, name))
+  const disk = join(root, 'disk')
   try {
     mkdirSync(disk)
-    execFileSync('cc', ['-shared', '-fPIC', '-o', library, benchPath('../test/scenario/network.c'), '-ldl'])
-    const strace = [
-      '-f',
-      '--seccomp-bpf',
-      '-ttt',
-      '-e',
-      'trace=%file',
-      '-o',
-      trace,
-      '-E',
-      `LD_PRELOAD=${library}`,
-    ]
+    const { args: strace, trace } = straceOnNetworkDisk(root, '%file')
     const job = [...RANKZERO, 'run', '--nproc', ranks, '--key', 'k', '--', 'python3', '-c', TRAINER]
     const runs = join(disk, 'runs')
     const env = {

@@ -3,24 +3,11 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { benchPath, CLI, objectsIn, report, workerPath } from '../kit.js'
+import { CLI, objectsIn, report, workerPath } from '../kit.js'
+import { straceOnNetworkDisk } from '../network-disk.js'
 
 const [PHASE_S, MARGIN_S, RATE] = [15, 3, 5]
-const [library, trace] = ['network.so', 'trace'].map((name) => join(tmpdir(), name))
-execFileSync('cc', ['-shared', '-fPIC', '-o', library, benchPath('../test/scenario/network.c'), '-ldl'])
-
-const strace = [
-  '-f',
-  '--seccomp-bpf',
-  '-ttt',
-  '-e',
-  'trace=fsync,fdatasync',
-  '-o',
-  trace,
-  '-E',
-  `LD_PRELOAD=${library}`,
-]
+const { args: strace, trace } = straceOnNetworkDisk(tmpdir(), 'fsync,fdatasync')
 const run = [process.execPath, CLI, 'run', '--nproc', '4', '--']
 const flags = { metrics: 100, steps: RATE * PHASE_S, pause: 1000 / RATE, tail: 1000 * PHASE_S }
 const worker = [

@@ -1,5 +1,4 @@
 /** Costs that can be counted, and so hold on any machine under any load. bench/guard.js compares times. */
-import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -11,6 +10,7 @@ import { DISK_LIMIT, USUAL } from '../../bench/long/definitions.js'
 import { diskUse, syncedRun } from '../../bench/long/operations.js'
 import { METRIC } from '../../bench/long/values.js'
 import { Workspace } from '../../bench/long/workspace.js'
+import { straceOnNetworkDisk } from '../../bench/network-disk.js'
 import { peerNamed } from '../../bench/peers.js'
 import { TRIALS } from '../../bench/trials.js'
 import type { Ledger } from '../../lib/ledger/index.ts'
@@ -75,20 +75,9 @@ test.each(['many', 'wide'])("the dashboard's first page stays small with %s runs
 test('a job starts three processes, and syncs a network disk by the second, not by the step', async () => {
   const place = new Place({ T_STEPS: '1000', T_RATE: '100', RANKZERO_EXIT_TIMEOUT: '60' })
   onTestFinished(() => place.dispose())
-  const [library, trace] = [join(place.root, 'network.so'), join(place.root, 'trace')]
-  execFileSync('cc', ['-shared', '-fPIC', '-o', library, join(TRAINER, '../network.c'), '-ldl'])
-  const strace = [
-    '/usr/bin/strace',
-    '-f',
-    '--seccomp-bpf',
-    '-s999',
-    '-o',
-    trace,
-    '-E',
-    `LD_PRELOAD=${library}`,
-  ]
+  const { args, trace } = straceOnNetworkDisk(place.root, 'execve,fsync,fdatasync')
   const job = [process.execPath, CLI, 'run', '--nproc', '4', '--', process.execPath, TRAINER]
-  const { code, stderr, ms } = await place.run([...strace, '-e', 'trace=execve,fsync,fdatasync', ...job], {
+  const { code, stderr, ms } = await place.run(['/usr/bin/strace', ...args, ...job], {
     RZ_NETWORK: place.dir,
   })
   expect(code, stderr).toBe(0)
