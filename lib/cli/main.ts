@@ -26,7 +26,7 @@ await runToExit(async () => {
     })
   }
   if (process.env['OMPI_COMM_WORLD_RANK'] !== undefined) {
-    (await import('../logger/open-mpi.ts')).restoreOpenMpiCopies(process.env)
+    (await import('../logger/selection/open-mpi.ts')).restoreOpenMpiCopies(process.env)
   }
   return (await import('./commands.ts')).runCommand(argv)
 })

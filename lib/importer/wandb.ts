@@ -1,7 +1,7 @@
 /** Imports `.wandb` files (wandb/proto/wandb_internal.proto). */
 import { CONFIG, EXIT, FILES, HISTORY, OUTPUT, RUN, STATS, SUMMARY } from '../backend/wandb/core-records.ts'
 import { NAMES_MAX } from '../logger/limits.ts'
-import { isName } from '../logger/values.ts'
+import { isName } from '../logger/values/values.ts'
 import type { Bodies } from '../record/index.ts'
 import { Lines } from '../record/lines.ts'
 import { isTree, newTree, numberOf, pathOf, setPath, valueOf, type Tree } from './core-items.ts'

@@ -33,7 +33,7 @@ export interface SeatLine { launch: string; pid: number; start: number }
 
 type AnyLine = JobLine | KeyLine | NodeLine | SeatLine
 
-/** What a rank is about to resume (logger/launch-key.ts). `launch` names one run of one launch. */
+/** What a rank is about to resume (logger/selection/launch-key.ts). `launch` names one run of one launch. */
 export interface KeyLine {
   launch: string
   rank: number

@@ -16,7 +16,7 @@ import {
   RUN_NAME_POLL_MS, SRUN_SURE_MS, STOPPED_WAIT_MS, BATCH_ANSWER_MS, WATCH_INTERVAL_MS,
 } from './limits.ts'
 import { unusedPath } from '../lock/resume.ts'
-import { OWN_RUN } from '../logger/pod.ts'
+import { OWN_RUN } from '../logger/selection/pod.ts'
 import { isPodSource, peerMeeting } from '../rank/index.ts'
 import type { Failure, RunStatus } from '../record/run-status.ts'
 import { wordsWithoutSecrets } from '../record/secrets.ts'

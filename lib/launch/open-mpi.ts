@@ -1,11 +1,11 @@
 /**
  * Open MPI passes only `OMPI_*` variables to ranks on other hosts, so COMMAND gets copies of ours under that
- * prefix, and the ranks restore them (logger/open-mpi.ts). Adding `-x` would not do: mpirun refuses it if the
+ * prefix, and the ranks restore them (logger/selection/open-mpi.ts). Adding `-x` would not do: mpirun refuses it if the
  * site sets `mca_base_env_list`.
  */
 import { withoutSecrets } from '../record/secrets.ts'
 import { holdsSecret } from './command.ts'
-import { isCopy } from '../logger/open-mpi.ts'
+import { isCopy } from '../logger/selection/open-mpi.ts'
 
 type Env = NodeJS.ProcessEnv
 

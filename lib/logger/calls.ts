@@ -6,13 +6,13 @@
 import { messageOf } from '../base/errors.ts'
 import type { CountsType } from '../record/index.ts'
 import type { Owner } from '../artifact/snapshot.ts'
-import type { AgentLink } from './answers.ts'
-import { NONE, Versions } from './artifacts.ts'
-import { classesToConfusion, numbersToHistogram, partsOf } from './counts.ts'
+import type { AgentLink } from './assets/answers.ts'
+import { NONE, Versions } from './assets/artifacts.ts'
+import { classesToConfusion, numbersToHistogram, partsOf } from './assets/counts.ts'
 import type { Recorder } from './recorder.ts'
-import { audioOf, figureOf, imageOf, tableOf, videoOf, type Shown } from './showing.ts'
+import { audioOf, figureOf, imageOf, tableOf, videoOf, type Shown } from './assets/showing.ts'
 import type { Run } from './types.ts'
-import { isName, stepOf } from './values.ts'
+import { isName, stepOf } from './values/values.ts'
 
 type Calls = Omit<
   Run,

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { SilentRun } from './silent-run.ts'
 import { assignable, Bests } from './summary.ts'
 import type { Run } from './types.ts'
-import { entriesOf, isName, numberOf } from './values.ts'
+import { entriesOf, isName, numberOf } from './values/values.ts'
 
 let count = 0
 

@@ -15,7 +15,7 @@ import {
   type RunState,
 } from '../record/run-state.ts'
 import type { RunStatus } from '../record/run-status.ts'
-import { ask } from './attach.ts'
+import { ask } from './selection/attach.ts'
 
 export interface StateFacts {
   instance: string

@@ -1,6 +1,6 @@
 /** A run that records nothing: in a thread of a process without a run, and as the base of `DisabledRun`. */
 import { DEFAULT_ROLE } from '../record/index.ts'
-import { NONE } from './artifacts.ts'
+import { NONE } from './assets/artifacts.ts'
 import { withoutRequest } from './stopping.ts'
 import type { Run } from './types.ts'
 

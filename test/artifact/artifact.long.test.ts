@@ -8,7 +8,7 @@ import {
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { contentOf, contentPath, isThere, keep, storeOf } from '../../lib/artifact/index.ts'
-import { assetBody } from '../../lib/logger/assets.ts'
+import { assetBody } from '../../lib/logger/assets/assets.ts'
 import { ASSET_BYTES_MAX } from '../../lib/artifact/limits.ts'
 import { scratch } from '../journal/helpers.ts'
 import { python } from '../python/kit.ts'

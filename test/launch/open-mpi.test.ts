@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { bootId } from '../../lib/journal/index.ts'
 import { withOpenMpiCopies } from '../../lib/launch/open-mpi.ts'
-import { restoreOpenMpiCopies } from '../../lib/logger/open-mpi.ts'
+import { restoreOpenMpiCopies } from '../../lib/logger/selection/open-mpi.ts'
 
 const JOB = { RANKZERO_RUN: 'r', RANKZERO_DIR: '/runs', RANKZERO_SUPERVISOR: '5:1:other' }
 const RANK = { OMPI_COMM_WORLD_RANK: '1' }

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { addEndedRun, waitUntilReadable } from '../../lib/logger/ended-runs.ts'
+import { addEndedRun, waitUntilReadable } from '../../lib/logger/exit/ended-runs.ts'
 
 const clock = vi.hoisted(() => ({ now: 0, onSleep: (): void => {} }))
 vi.mock('../../lib/base/clock.ts', async (original) => ({

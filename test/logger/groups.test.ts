@@ -1,6 +1,6 @@
 /** Maps, class instances and BigInts as the arguments of `log()` and as hyperparameters. */
 import { expect, it } from 'vitest'
-import { plain } from '../../lib/logger/plain.ts'
+import { plain } from '../../lib/logger/values/plain.ts'
 import { Recorder } from '../../lib/logger/recorder.ts'
 import { FakeJournal } from './fake-journal.ts'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { parseMesh } from '../../lib/logger/mesh.ts'
+import { parseMesh } from '../../lib/logger/values/mesh.ts'
 import { python } from '../python/kit.ts'
 
 const CASES: [mesh: unknown, worldSize: number | null, outcome: string][] = [

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { plain, shrink } from '../../lib/logger/plain.ts'
+import { plain, shrink } from '../../lib/logger/values/plain.ts'
 
 it('an unreadable or oversized value costs only that value, and is named', () => {
   const revoked = Proxy.revocable({}, {})

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { Shapes, type Layout } from '../../lib/logger/shapes.ts'
+import { Shapes, type Layout } from '../../lib/logger/values/shapes.ts'
 
 function shapesOf(max: { names: number; layouts: number }) {
   const defined: Layout[] = []

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { STEP_MAX } from '../../lib/logger/limits.ts'
 import { Recorder } from '../../lib/logger/recorder.ts'
-import { Shapes } from '../../lib/logger/shapes.ts'
+import { Shapes } from '../../lib/logger/values/shapes.ts'
 import { nextStep, take } from '../../lib/logger/steps.ts'
 import { FakeJournal } from './fake-journal.ts'
 

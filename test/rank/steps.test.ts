@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { needsDecision } from '../../lib/logger/decision.ts'
+import { needsDecision } from '../../lib/logger/selection/decision.ts'
 import { identify, startOf, stepOf, unexplainedConflicts } from '../../lib/rank/index.ts'
 import { byHand, byMpirun, byTorchrun, FACTS, HOME, JobLog } from './job-log.ts'
 import { faultsOf, generate } from './scripts.ts'

@@ -1,6 +1,6 @@
 /** `rankzero runs` and `rankzero status`, which people and scripts call most often. */
 import { refuseWindows } from '../../base/platform.ts'
-import { restoreOpenMpiCopies } from '../../logger/open-mpi.ts'
+import { restoreOpenMpiCopies } from '../../logger/selection/open-mpi.ts'
 import { runProgram } from '../program.ts'
 import { runsCommand } from '../runs-command.ts'
 import { statusCommand } from '../status/index.ts'

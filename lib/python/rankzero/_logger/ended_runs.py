@@ -1,4 +1,4 @@
-"""The runs that this process has ended, until readers can see them. A port of lib/logger/ended-runs.ts.
+"""The runs that this process has ended, until readers can see them. A port of lib/logger/exit/ended-runs.ts.
 
 `end()` does not wait for delivery. A thread therefore keeps an agent running for what is left, and `read()`
 and `runs()` wait for it.

@@ -1,4 +1,4 @@
-"""Validates `fork_from` and `fork_step`, and finds the parent run. A port of lib/logger/fork.ts."""
+"""Validates `fork_from` and `fork_step`, and finds the parent run. A port of lib/logger/selection/fork.ts."""
 
 import os
 from typing import Any, Mapping, NamedTuple, Optional, Union

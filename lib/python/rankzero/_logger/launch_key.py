@@ -1,6 +1,6 @@
 """Keeps the ranks of a launch in one run if only some of them pass a key to resume.
 
-A port of lib/logger/launch-key.ts, which explains it.
+A port of lib/logger/selection/launch-key.ts, which explains it.
 """
 
 from contextlib import suppress

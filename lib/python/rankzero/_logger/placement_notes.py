@@ -1,4 +1,4 @@
-"""What a launch prints about the run that it got. A port of lib/logger/placement-notes.ts."""
+"""What a launch prints about the run that it got. A port of lib/logger/selection/placement-notes.ts."""
 
 from typing import Optional
 

@@ -1,4 +1,4 @@
-"""Validates `resume`, as lib/logger/resuming.ts does, and rewinds runs for the framework integrations."""
+"""Validates `resume`, as lib/logger/selection/resuming.ts does, and rewinds runs for the framework integrations."""
 
 from typing import Any, Dict, Mapping, Optional
 from weakref import WeakSet

@@ -1,4 +1,4 @@
-"""Lets each stage of a resumed job continue its own run. A port of lib/logger/stages.ts."""
+"""Lets each stage of a resumed job continue its own run. A port of lib/logger/selection/stages.ts."""
 
 from typing import Any, Callable, Dict, Optional
 

@@ -1,7 +1,7 @@
 """Pictures, sounds and tables that people log by name, as bytes that any tool opens: PNG, WAV and CSV.
 
 In: what libraries of Python have for them: arrays, tensors, figures, images. Out: the same bytes for the same
-content, on every rank and in Node (lib/logger/showing.ts), so that each is stored once. None of these
+content, on every rank and in Node (lib/logger/assets/showing.ts), so that each is stored once. None of these
 libraries is imported here.
 """
 import io
@@ -151,7 +151,7 @@ def _frames_of(rows: Any) -> Any:
 
 
 def _as_16_bits(samples: List[float], dtype: str) -> Iterable[float]:
-    """As `scaleOf` in lib/logger/showing.ts."""
+    """As `scaleOf` in lib/logger/assets/showing.ts."""
     if dtype in ("int16", "int8", "uint8"):
         return samples if dtype == "int16" else ((each - 128 * (dtype == "uint8")) * 256 for each in samples)
     finite = [each for each in samples if math.isfinite(each)]

@@ -1,4 +1,4 @@
-"""Pixels as PNG: the same bytes for the same picture on every rank, and in Node (lib/logger/png.ts).
+"""Pixels as PNG: the same bytes for the same picture on every rank, and in Node (lib/logger/assets/png.ts).
 
 In: rows of numbers, arrays, tensors (see pixels.py). Out: a file. Invariant: zlib finds no matches but runs
 of one byte (Z_RLE): what else it finds differs from one version to the next; runs are most of it after the

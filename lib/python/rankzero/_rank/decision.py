@@ -1,4 +1,4 @@
-"""Waits for the decision that all nodes of a launch share. A port of lib/logger/decision.ts."""
+"""Waits for the decision that all nodes of a launch share. A port of lib/logger/selection/decision.ts."""
 
 import json
 import time

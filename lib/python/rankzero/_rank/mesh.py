@@ -1,4 +1,4 @@
-"""Validates `init(mesh=)` and `define(over=)`. The Node client's twin is lib/logger/mesh.ts."""
+"""Validates `init(mesh=)` and `define(over=)`. The Node client's twin is lib/logger/values/mesh.ts."""
 
 import math
 import operator

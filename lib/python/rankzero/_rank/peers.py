@@ -1,6 +1,6 @@
 """Lets the ranks of a launch log to one run if each node has its own `rankzero run`.
 
-A port of lib/rank/peers.ts and lib/logger/peers.ts, which explain it.
+A port of lib/rank/peers.ts and lib/logger/selection/peers.ts, which explain it.
 """
 
 import os

@@ -1,4 +1,4 @@
-"""Which run this process begins: its claim, and the job's log. A port of lib/logger/where.ts."""
+"""Which run this process begins: its claim, and the job's log. A port of lib/logger/selection/where.ts."""
 import os
 from typing import Any, Dict, List, Mapping, NamedTuple, Optional, Tuple
 
@@ -43,7 +43,7 @@ class Caller(NamedTuple):
 
 
 class Where(NamedTuple):
-    """See `Where` in lib/logger/where.ts."""
+    """See `Where` in lib/logger/selection/where.ts."""
 
     job: str
     home: str
