@@ -11,7 +11,7 @@
  */
 import { messageOf, RankzeroError } from '../base/errors.ts'
 import { serveRun } from './aggregator.ts'
-import { reportFailedStart } from './disk-fault.ts'
+import { reportFailedStart } from './storage/disk-fault.ts'
 import { winServed, type Served } from './open.ts'
 import type { AggregatorOptions } from './options.ts'
 

@@ -18,14 +18,14 @@ import {
   type Hello,
   type Skip,
 } from '../wire/index.ts'
-import type { Answers } from './answers.ts'
+import type { Answers } from './artifacts/answers.ts'
 import type { Committer } from './commit.ts'
 import { admit } from './core-admit.ts'
-import { Agents } from './core-agents.ts'
-import { Apart } from './core-apart.ts'
-import type { Diagnosis } from './diagnosis.ts'
-import type { Forking } from './forking.ts'
-import type { NodeFiles } from './node-files.ts'
+import { Agents } from './status/core-agents.ts'
+import { Apart } from './selection/core-apart.ts'
+import type { Diagnosis } from './status/diagnosis.ts'
+import type { Forking } from './storage/forking.ts'
+import type { NodeFiles } from './artifacts/node-files.ts'
 import type { Stops } from './stops.ts'
 
 /** What the intake needs to know of the run it serves. */

@@ -13,7 +13,7 @@ import { isBucketView } from '../ledger/bucket-head.ts'
 import { openLedger, type Ledger } from '../ledger/index.ts'
 import { LATE_RUNS_MAX } from './limits.ts'
 import { tryLock, type LockDb } from '../ledger/lockdb.ts'
-import { openReadable, type Aside } from './aside.ts'
+import { openReadable, type Aside } from './storage/aside.ts'
 import {
   elect, fencePath, headLockName, readBegun, readMeeting, removeMeeting, writeBegun, writeMoved, type Begun,
   type Election, type Etcd,

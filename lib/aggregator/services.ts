@@ -3,13 +3,13 @@ import { Outboxes } from '../delivery/index.ts'
 import { fullDiskIn } from '../ledger/full-disk.ts'
 import { EndWatch } from './end-watch.ts'
 import { Intake } from './intake.ts'
-import { Naming } from './naming.ts'
-import { NodeFiles } from './node-files.ts'
+import { Naming } from './selection/naming.ts'
+import { NodeFiles } from './artifacts/node-files.ts'
 import { Parts, reportOf } from './parts.ts'
 import { ReplayReporter } from './replay.ts'
-import { Reporter } from './reporter.ts'
+import { Reporter } from './status/reporter.ts'
 import type { OpenRun } from './start.ts'
-import { prepareUploads } from './storage.ts'
+import { prepareUploads } from './storage/storage.ts'
 
 export interface ServedRun extends OpenRun {
   /** Admits the batches of agents, each exactly once. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { Apart } from '../../lib/aggregator/core-apart.ts'
+import { Apart } from '../../lib/aggregator/selection/core-apart.ts'
 import type { Origin } from '../../lib/record/index.ts'
 
 const of = (rank: number, more: Partial<Origin> = {}): Origin => ({

@@ -1,6 +1,6 @@
 /** A supervisor exits without waiting for its run if the status lists only other jobs as live. */
 import { expect, it } from 'vitest'
-import { jobsOf } from '../../lib/aggregator/status-writer.ts'
+import { jobsOf } from '../../lib/aggregator/status/status-writer.ts'
 import { newState } from '../../lib/query/reading.ts'
 import { originOf } from '../state/sender.ts'
 

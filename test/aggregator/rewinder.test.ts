@@ -1,7 +1,7 @@
 /** A cut that breaks an invariant is reported and never stored, and the run continues. */
 import { afterEach, expect, it, vi } from 'vitest'
 import { Committer } from '../../lib/aggregator/commit.ts'
-import { rewinder } from '../../lib/aggregator/ledger-tasks.ts'
+import { rewinder } from '../../lib/aggregator/storage/ledger-tasks.ts'
 import type { Notice } from '../../lib/journal/notices.ts'
 import * as rewinds from '../../lib/query/rewind/index.ts'
 import { NO_CUT } from '../../lib/state/rewinds/cuts.ts'

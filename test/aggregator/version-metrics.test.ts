@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { VersionMetrics } from '../../lib/aggregator/version-metrics.ts'
+import { VersionMetrics } from '../../lib/aggregator/artifacts/version-metrics.ts'
 import type { Registry } from '../../lib/artifact/registry.ts'
 import type { MetricsUpdate } from '../../lib/artifact/types.ts'
 import { Kind } from '../../lib/record/index.ts'

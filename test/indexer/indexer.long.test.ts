@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { openReadable } from '../../lib/aggregator/aside.ts'
+import { openReadable } from '../../lib/aggregator/storage/aside.ts'
 import { openDerived } from '../../lib/derived/index.ts'
 import { indexLedger, isIndexed } from '../../lib/indexer/index.ts'
 import { INDEX_DISK_RESERVE_BYTES, SHORT_RUN_FINAL_BYTES } from '../../lib/indexer/limits.ts'

@@ -1,7 +1,7 @@
 /** Steps that a process logs again: what Comet gets, and what counts as overwritten. */
 import { expect, it } from 'vitest'
 import { REPLACEMENT_NOTICE_AFTER_MS } from '../../lib/aggregator/limits.ts'
-import { overwriteNotices } from '../../lib/aggregator/replacement-notices.ts'
+import { overwriteNotices } from '../../lib/aggregator/status/replacement-notices.ts'
 import { metricsOf } from '../../lib/backend/comet/core-values.ts'
 import { countOverwrites, needsCounting } from '../../lib/query/overwrites.ts'
 import { readRows } from '../../lib/query/streams/row-reader.ts'

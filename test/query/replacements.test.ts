@@ -1,7 +1,7 @@
 /** Which launches get the warning about replaced values, and when a job prints it. */
 import { expect, it } from 'vitest'
 import { REPLACEMENT_NOTICE_AFTER_MS } from '../../lib/aggregator/limits.ts'
-import { replacementNotices } from '../../lib/aggregator/replacement-notices.ts'
+import { replacementNotices } from '../../lib/aggregator/status/replacement-notices.ts'
 import { replacementsOf } from '../../lib/query/status/replacements.ts'
 import { Kind, type Origin } from '../../lib/record/index.ts'
 import { EAGER, replayed, shown } from '../state/archive-kit.ts'

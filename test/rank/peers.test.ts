@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { Offer } from '../../lib/aggregator/core-offer.ts'
+import { Offer } from '../../lib/aggregator/selection/core-offer.ts'
 import { identify, nodeClaimOf, type Env } from '../../lib/rank/index.ts'
 import { byHand, byMpirun, byTorchrun, FACTS } from './job-log.ts'
 

@@ -1,9 +1,9 @@
 /** Passes new findings and backend problems to the job's stderr (journal/notices.ts). Nothing here throws. */
-import { printable } from '../base/printable.ts'
-import { closeNotices, postNotice, type Notice } from '../journal/notices.ts'
-import type { Finding } from '../record/diagnosis.ts'
-import { findingLine } from '../record/finding-text.ts'
-import { isSettled } from '../record/findings.ts'
+import { printable } from '../../base/printable.ts'
+import { closeNotices, postNotice, type Notice } from '../../journal/notices.ts'
+import type { Finding } from '../../record/diagnosis.ts'
+import { findingLine } from '../../record/finding-text.ts'
+import { isSettled } from '../../record/findings.ts'
 
 export class Announcer {
   readonly #directory: string

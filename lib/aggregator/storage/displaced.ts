@@ -1,16 +1,16 @@
 /** Repairs a run directory that was deleted or moved while its aggregator had the ledger open. */
 import { existsSync, mkdirSync, renameSync, rmSync, statSync, symlinkSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { errnoOf, messageOf } from '../base/errors.ts'
-import { procLink, procNames } from '../base/platform.ts'
-import type { Notice } from '../journal/notices.ts'
-import { copyOpenLedger, openLedger } from '../ledger/index.ts'
-import { createRunDirectory } from '../ledger/run-directory.ts'
-import { ledgerPath } from '../ledger/run-paths.ts'
-import { deletedText } from '../query/status/gaps.ts'
-import { DISPLACED_MS } from './limits.ts'
-import type { Part } from './part.ts'
-import type { PartsContext } from './parts-context.ts'
+import { errnoOf, messageOf } from '../../base/errors.ts'
+import { procLink, procNames } from '../../base/platform.ts'
+import type { Notice } from '../../journal/notices.ts'
+import { copyOpenLedger, openLedger } from '../../ledger/index.ts'
+import { createRunDirectory } from '../../ledger/run-directory.ts'
+import { ledgerPath } from '../../ledger/run-paths.ts'
+import { deletedText } from '../../query/status/gaps.ts'
+import { DISPLACED_MS } from '../limits.ts'
+import type { Part } from '../part.ts'
+import type { PartsContext } from '../parts-context.ts'
 
 /** @param print For the job's stderr, since no status may be written any more. */
 export function displacedDirectory(

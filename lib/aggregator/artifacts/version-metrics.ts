@@ -2,16 +2,16 @@
  * Keeps the metrics of a run's versions in the registry up to date, because validation may be logged at any
  * time after the checkpoint. A restarted aggregator updates every version again, so a kill loses nothing.
  */
-import type { Registry } from '../artifact/registry.ts'
-import type { MetricsUpdate } from '../artifact/types.ts'
-import { monotonicMs } from '../base/clock.ts'
-import type { Ledger } from '../ledger/index.ts'
-import { VERSION_METRICS_SLICE_MS } from './limits.ts'
-import { StepMetrics } from '../query/step-metrics.ts'
-import type { DueVersion } from '../state/metadata/artifacts.ts'
-import { lastOf } from '../state/metadata/saved-steps.ts'
-import type { State } from '../state/index.ts'
-import type { Metric } from '../state/model.ts'
+import type { Registry } from '../../artifact/registry.ts'
+import type { MetricsUpdate } from '../../artifact/types.ts'
+import { monotonicMs } from '../../base/clock.ts'
+import type { Ledger } from '../../ledger/index.ts'
+import { VERSION_METRICS_SLICE_MS } from '../limits.ts'
+import { StepMetrics } from '../../query/step-metrics.ts'
+import type { DueVersion } from '../../state/metadata/artifacts.ts'
+import { lastOf } from '../../state/metadata/saved-steps.ts'
+import type { State } from '../../state/index.ts'
+import type { Metric } from '../../state/model.ts'
 
 export class VersionMetrics {
   readonly #run: string

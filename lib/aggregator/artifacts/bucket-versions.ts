@@ -1,13 +1,13 @@
 /** Tells the bucket's index what a run does with its versions (bucket/reservations.ts). */
-import { monotonicMs } from '../base/clock.ts'
-import { greatest } from '../base/extremes.ts'
-import type { LedgerUploader } from '../bucket/index.ts'
-import type { RunFacts } from '../bucket/reservations.ts'
-import type { Answer } from '../record/answers.ts'
-import type { CommittedVersion } from '../record/artifact.ts'
-import type { State } from '../state/index.ts'
-import type { Committer } from './commit.ts'
-import { UPLOAD_ABANDONED_MS } from './limits.ts'
+import { monotonicMs } from '../../base/clock.ts'
+import { greatest } from '../../base/extremes.ts'
+import type { LedgerUploader } from '../../bucket/index.ts'
+import type { RunFacts } from '../../bucket/reservations.ts'
+import type { Answer } from '../../record/answers.ts'
+import type { CommittedVersion } from '../../record/artifact.ts'
+import type { State } from '../../state/index.ts'
+import type { Committer } from '../commit.ts'
+import { UPLOAD_ABANDONED_MS } from '../limits.ts'
 
 export interface BucketVersionsOptions {
   run: string

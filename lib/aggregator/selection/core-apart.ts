@@ -4,7 +4,7 @@
  * In: origins as the agent sends them. Out: origins as they join. Invariant: a rank of the job keeps its
  * number in the run, also under the next holder of the ledger, which begins with what has joined.
  */
-import type { Origin } from '../record/index.ts'
+import type { Origin } from '../../record/index.ts'
 
 export class Apart {
   readonly #ranks = new Map<number, number>()

@@ -1,11 +1,11 @@
-import { slackOf } from '../base/cadence.ts'
-import type { Backend } from '../backend/index.ts'
-import { HEALTH_INTERVAL_MS, STATUS_REFRESH_MS } from './limits.ts'
-import { statusOf, type StatusContext } from '../query/status/status.ts'
-import { redactDocument } from '../record/redaction.ts'
-import { GOOD_HEALTH, type HealthStatus, type RunStatus } from '../record/run-status.ts'
-import { NODE_LOST_MS } from '../session/limits.ts'
-import type { State } from '../state/index.ts'
+import { slackOf } from '../../base/cadence.ts'
+import type { Backend } from '../../backend/index.ts'
+import { HEALTH_INTERVAL_MS, STATUS_REFRESH_MS } from '../limits.ts'
+import { statusOf, type StatusContext } from '../../query/status/status.ts'
+import { redactDocument } from '../../record/redaction.ts'
+import { GOOD_HEALTH, type HealthStatus, type RunStatus } from '../../record/run-status.ts'
+import { NODE_LOST_MS } from '../../session/limits.ts'
+import type { State } from '../../state/index.ts'
 
 export interface StatusWriterOptions {
   /** Adds what the state does not know. */

@@ -1,17 +1,17 @@
 /** Publishes where agents reach this aggregator, and opens it to jobs on other nodes that ask to join. */
 import { existsSync, rmSync } from 'node:fs'
 import { hostname } from 'node:os'
-import { messageOf } from '../base/errors.ts'
-import { procStart } from '../journal/index.ts'
-import { REQUESTS_POLL_MS } from './limits.ts'
-import { writeMeeting } from '../lock/index.ts'
-import { joinRequestPath } from '../lock/resume.ts'
-import type { Endpoint } from '../record/run-status.ts'
-import { headNames } from '../state/session-facts.ts'
-import { encodeFrame, type Bodies, type FrameType } from '../wire/index.ts'
-import { listen, showToOthers, type Ears as Listener } from './listen.ts'
-import type { Part } from './part.ts'
-import type { ServedRun } from './services.ts'
+import { messageOf } from '../../base/errors.ts'
+import { procStart } from '../../journal/index.ts'
+import { REQUESTS_POLL_MS } from '../limits.ts'
+import { writeMeeting } from '../../lock/index.ts'
+import { joinRequestPath } from '../../lock/resume.ts'
+import type { Endpoint } from '../../record/run-status.ts'
+import { headNames } from '../../state/session-facts.ts'
+import { encodeFrame, type Bodies, type FrameType } from '../../wire/index.ts'
+import { listen, showToOthers, type Ears as Listener } from '../listen.ts'
+import type { Part } from '../part.ts'
+import type { ServedRun } from '../services.ts'
 
 export function listenFor(run: ServedRun): Promise<Listener> {
   const { options, election, fence, isMultiNode, lifetime, state, intake, clock } = run

@@ -2,15 +2,15 @@
  * Starts the copy of a fork's history, and holds back the run's own records until it is over: trackers need
  * the steps in order. The records stay in their journals and spools meanwhile, so training does not wait.
  */
-import { messageOf } from '../base/errors.ts'
-import { printable } from '../base/printable.ts'
-import type { ForkTarget } from '../fork/index.ts'
-import type { Notice } from '../journal/notices.ts'
-import { Kind, type ForkRequest } from '../record/index.ts'
-import { jsonOf } from '../state/payload.ts'
-import type { Batch } from '../wire/index.ts'
-import type { Committer } from './commit.ts'
-import { FORK_HELD_BYTES_MAX } from './limits.ts'
+import { messageOf } from '../../base/errors.ts'
+import { printable } from '../../base/printable.ts'
+import type { ForkTarget } from '../../fork/index.ts'
+import type { Notice } from '../../journal/notices.ts'
+import { Kind, type ForkRequest } from '../../record/index.ts'
+import { jsonOf } from '../../state/payload.ts'
+import type { Batch } from '../../wire/index.ts'
+import type { Committer } from '../commit.ts'
+import { FORK_HELD_BYTES_MAX } from '../limits.ts'
 
 export class Forking {
   isCopying = false
@@ -76,7 +76,7 @@ export class Forking {
 
   #copy(request: ForkRequest): void {
     this.isCopying = this.#hasStarted = true
-    import('../fork/index.ts')
+    import('../../fork/index.ts')
       .then(({ copyHistory }) => copyHistory(this.#target, request))
       .then(() => this.#target.state.fork?.error, messageOf)
       .then((error) => {

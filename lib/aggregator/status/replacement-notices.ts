@@ -1,10 +1,10 @@
 /** Passes `replacements` and `overwritten` of the status to the stderr of the job that caused them. */
-import type { Notice } from '../journal/notices.ts'
-import { overwrittenText, replacementText } from '../record/replacements.ts'
-import type { State } from '../state/index.ts'
-import { firstOf } from '../state/model.ts'
-import { REPLACEMENT_NOTICE_AFTER_MS } from './limits.ts'
-import type { Part } from './part.ts'
+import type { Notice } from '../../journal/notices.ts'
+import { overwrittenText, replacementText } from '../../record/replacements.ts'
+import type { State } from '../../state/index.ts'
+import { firstOf } from '../../state/model.ts'
+import { REPLACEMENT_NOTICE_AFTER_MS } from '../limits.ts'
+import type { Part } from '../part.ts'
 
 /** @param run The ID or directory by which `rankzero export` finds the run. */
 export function replacementNotices(state: State, run: string): Part {

@@ -1,17 +1,17 @@
 /** Uploads a run to its bucket. At the end: its head, its tables, then its files while bytes move. */
 import { existsSync, rmSync } from 'node:fs'
-import { monotonicMs, sleep } from '../base/clock.ts'
-import { UPLOAD_STALL_MS } from '../base/limits.ts'
-import { printable } from '../base/printable.ts'
-import { plural } from '../base/terminal.ts'
-import type { LedgerUploader } from '../bucket/index.ts'
-import { END_POLL_MS } from '../delivery/limits.ts'
-import type { Notice } from '../journal/notices.ts'
-import { retryNote, stalledMs, type UploadReport } from '../journal/uploads.ts'
-import { yieldPath } from '../ledger/bucket-head.ts'
-import type { Entry } from '../ledger/index.ts'
-import { sideStreamOf } from '../state/accounting/delivered.ts'
-import type { Batch } from '../wire/index.ts'
+import { monotonicMs, sleep } from '../../base/clock.ts'
+import { UPLOAD_STALL_MS } from '../../base/limits.ts'
+import { printable } from '../../base/printable.ts'
+import { plural } from '../../base/terminal.ts'
+import type { LedgerUploader } from '../../bucket/index.ts'
+import { END_POLL_MS } from '../../delivery/limits.ts'
+import type { Notice } from '../../journal/notices.ts'
+import { retryNote, stalledMs, type UploadReport } from '../../journal/uploads.ts'
+import { yieldPath } from '../../ledger/bucket-head.ts'
+import type { Entry } from '../../ledger/index.ts'
+import { sideStreamOf } from '../../state/accounting/delivered.ts'
+import type { Batch } from '../../wire/index.ts'
 import { admitGuests } from './guests.ts'
 import {
   BACKLOG_MS,
@@ -20,11 +20,11 @@ import {
   TABLES_MS,
   UPLOAD_RETRY_MS,
   UPLOADS_NAMED_MAX,
-} from './limits.ts'
-import type { AggregatorOptions } from './options.ts'
-import type { Part } from './part.ts'
-import type { PartsContext } from './parts-context.ts'
-import type { OpenRun } from './start.ts'
+} from '../limits.ts'
+import type { AggregatorOptions } from '../options.ts'
+import type { Part } from '../part.ts'
+import type { PartsContext } from '../parts-context.ts'
+import type { OpenRun } from '../start.ts'
 
 export class Storage implements Part {
   readonly notices: Notice[] = []
@@ -91,7 +91,7 @@ export class Storage implements Part {
     if (isEnding) this.#report?.show(() => this.#line(), this.#stalledMs())
     if (!hasProgressed || now - this.#trimmedAt < CACHE_TRIM_MS) return
     this.#trimmedAt = now
-    import('../bucket/cache.ts').then(({ trimCache }) => trimCache(this.#uploader.store)).catch(() => {})
+    import('../../bucket/cache.ts').then(({ trimCache }) => trimCache(this.#uploader.store)).catch(() => {})
   }
 
   async afterEnd(ms: number): Promise<void> {

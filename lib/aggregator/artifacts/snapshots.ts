@@ -1,7 +1,7 @@
 /** Removes the leftovers of this run's snapshots, as soon as the ledger shows that nothing needs them. */
-import { cleanSnapshots } from '../artifact/snapshot-cleanup.ts'
-import { SNAPSHOT_CLEAN_MS } from './limits.ts'
-import type { Artifacts } from '../state/metadata/artifacts.ts'
+import { cleanSnapshots } from '../../artifact/snapshot-cleanup.ts'
+import { SNAPSHOT_CLEAN_MS } from '../limits.ts'
+import type { Artifacts } from '../../state/metadata/artifacts.ts'
 
 export class SnapshotCleaner {
   readonly #parent: string

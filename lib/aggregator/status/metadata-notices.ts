@@ -1,14 +1,14 @@
 /** Tells the job what the run's metadata does not show as the script gave it. */
-import { printable } from '../base/printable.ts'
-import type { Notice } from '../journal/notices.ts'
-import type { RunStatus } from '../record/run-status.ts'
-import { HIDDEN } from '../record/secret-names.ts'
-import type { State } from '../state/index.ts'
-import type { Bodies } from '../record/index.ts'
-import type { Session } from '../session/index.ts'
-import { isInherited } from '../state/membership/members.ts'
-import type { Details, Member } from '../state/model.ts'
-import type { Part } from './part.ts'
+import { printable } from '../../base/printable.ts'
+import type { Notice } from '../../journal/notices.ts'
+import type { RunStatus } from '../../record/run-status.ts'
+import { HIDDEN } from '../../record/secret-names.ts'
+import type { State } from '../../state/index.ts'
+import type { Bodies } from '../../record/index.ts'
+import type { Session } from '../../session/index.ts'
+import { isInherited } from '../../state/membership/members.ts'
+import type { Details, Member } from '../../state/model.ts'
+import type { Part } from '../part.ts'
 
 const NAMED_MAX = 20
 /** The newest ranks stand for their launch, so that a tick does not grow with the world size. */

@@ -1,13 +1,13 @@
 /** Answers `wait()` and `use()` for the processes of all nodes (journal/answers.ts). */
-import { isExact } from '../artifact/core-names.ts'
-import { ANSWER_SILENCE_MS } from '../artifact/limits.ts'
-import { monotonicMs } from '../base/clock.ts'
-import type { Entry } from '../ledger/index.ts'
-import type { Addressed, Answer, Question } from '../record/answers.ts'
-import type { OpenCall } from '../state/metadata/artifacts.ts'
+import { isExact } from '../../artifact/core-names.ts'
+import { ANSWER_SILENCE_MS } from '../../artifact/limits.ts'
+import { monotonicMs } from '../../base/clock.ts'
+import type { Entry } from '../../ledger/index.ts'
+import type { Addressed, Answer, Question } from '../../record/answers.ts'
+import type { OpenCall } from '../../state/metadata/artifacts.ts'
 import { EarlierCalls, type ReportedCall } from './earlier-calls.ts'
-import { LONE_SHARD_MS, OTHER_SHARDS_MS } from './limits.ts'
-import type { Part } from './part.ts'
+import { LONE_SHARD_MS, OTHER_SHARDS_MS } from '../limits.ts'
+import type { Part } from '../part.ts'
 import type { Versions, VersionsOptions } from './versions.ts'
 
 type Result = Omit<Answer, 'to'>

@@ -8,15 +8,15 @@
  * one are none either: the rest is worth more.
  */
 import { existsSync } from 'node:fs'
-import { ledgerPath } from '../ledger/run-paths.ts'
-import { wallMs } from '../base/clock.ts'
-import { messageOf } from '../base/errors.ts'
-import { setSegmentsAside } from '../indexer/staging.ts'
-import { setAside } from '../ledger/durable.ts'
-import { isDamaged, openLedger, type Ledger } from '../ledger/index.ts'
-import { prepareCopy } from '../query/copy.ts'
-import { otherRun } from '../query/index.ts'
-import type { Notes } from '../state/types.ts'
+import { ledgerPath } from '../../ledger/run-paths.ts'
+import { wallMs } from '../../base/clock.ts'
+import { messageOf } from '../../base/errors.ts'
+import { setSegmentsAside } from '../../indexer/staging.ts'
+import { setAside } from '../../ledger/durable.ts'
+import { isDamaged, openLedger, type Ledger } from '../../ledger/index.ts'
+import { prepareCopy } from '../../query/copy.ts'
+import { otherRun } from '../../query/index.ts'
+import type { Notes } from '../../state/types.ts'
 
 export type Aside = Notes['aside']
 

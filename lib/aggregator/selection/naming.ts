@@ -1,9 +1,9 @@
 /** Adopts the project, name and key that `init()` asks for. Until they are final, trackers get nothing. */
 import { existsSync } from 'node:fs'
-import { messageOf } from '../base/errors.ts'
-import { unusedPath } from '../lock/resume.ts'
-import { aliasesOf, askedByInit, unsaid } from '../state/session-facts.ts'
-import type { ReplayedRun } from './start.ts'
+import { messageOf } from '../../base/errors.ts'
+import { unusedPath } from '../../lock/resume.ts'
+import { aliasesOf, askedByInit, unsaid } from '../../state/session-facts.ts'
+import type { ReplayedRun } from '../start.ts'
 
 export class Naming {
   readonly #run: ReplayedRun

@@ -1,11 +1,11 @@
 /** The aggregator's own discovery endpoint, for the times when the agent of its node has none. */
-import { SignpostHolder } from '../agent/discovery/signpost.ts'
-import { messageOf } from '../base/errors.ts'
-import { drainFacts } from '../state/session-facts.ts'
-import { readKeys } from '../transport/index.ts'
-import type { Ears as Listener } from './listen.ts'
-import type { Part } from './part.ts'
-import type { ServedRun } from './services.ts'
+import { SignpostHolder } from '../../agent/discovery/signpost.ts'
+import { messageOf } from '../../base/errors.ts'
+import { drainFacts } from '../../state/session-facts.ts'
+import { readKeys } from '../../transport/index.ts'
+import type { Ears as Listener } from '../listen.ts'
+import type { Part } from '../part.ts'
+import type { ServedRun } from '../services.ts'
 
 export class Discovery implements Part {
   readonly #run: ServedRun

@@ -1,7 +1,7 @@
 /** The `run.artifact()` calls that one `use()` waits for, so that a job reads its own writes. */
-import { ANSWER_SILENCE_MS } from '../artifact/limits.ts'
-import { monotonicMs } from '../base/clock.ts'
-import type { Artifacts, Piece } from '../state/metadata/artifacts.ts'
+import { ANSWER_SILENCE_MS } from '../../artifact/limits.ts'
+import { monotonicMs } from '../../base/clock.ts'
+import type { Artifacts, Piece } from '../../state/metadata/artifacts.ts'
 
 /** A call that an agent has reported. Its record may arrive later. */
 export interface ReportedCall {

@@ -1,11 +1,11 @@
 /** Admits the ledger entries of a guest (bucket/inbox.ts) like those of an agent: each exactly once. */
-import type { Entry } from '../ledger/index.ts'
-import type { State } from '../state/index.ts'
-import { isOver } from '../state/model.ts'
-import type { Notes } from '../state/types.ts'
-import { decodeBatch } from '../wire/index.ts'
-import type { Committer } from './commit.ts'
-import { admit } from './core-admit.ts'
+import type { Entry } from '../../ledger/index.ts'
+import type { State } from '../../state/index.ts'
+import { isOver } from '../../state/model.ts'
+import type { Notes } from '../../state/types.ts'
+import { decodeBatch } from '../../wire/index.ts'
+import type { Committer } from '../commit.ts'
+import { admit } from '../core-admit.ts'
 
 /** False if some are not durable: the ledger cannot be written, or earlier ones are missing. */
 export function admitGuests(

@@ -1,9 +1,9 @@
 /** The agents that have joined this aggregator, for the status. Soft state. Pure. */
-import type { Agent } from '../query/status/status.ts'
-import type { InstanceId } from '../record/index.ts'
-import { NODE_LOST_MS } from '../session/limits.ts'
-import type { Hello } from '../wire/index.ts'
-import { AGENTS_KEPT } from './limits.ts'
+import type { Agent } from '../../query/status/status.ts'
+import type { InstanceId } from '../../record/index.ts'
+import { NODE_LOST_MS } from '../../session/limits.ts'
+import type { Hello } from '../../wire/index.ts'
+import { AGENTS_KEPT } from '../limits.ts'
 
 interface Entry extends Agent {
   meeting: string

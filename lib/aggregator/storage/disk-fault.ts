@@ -1,19 +1,19 @@
 /** Publishes and withdraws the report of a full disk (journal/disk-fault.ts). */
 import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import type { Backend } from '../backend/index.ts'
-import { wallMs } from '../base/clock.ts'
-import { whyNotOurs } from '../base/files.ts'
+import type { Backend } from '../../backend/index.ts'
+import { wallMs } from '../../base/clock.ts'
+import { whyNotOurs } from '../../base/files.ts'
 import {
   diskFaultPath, fullDiskRemedy, listDiskFaults, readDiskFault, type DiskFault,
-} from '../journal/disk-fault.ts'
-import { makeDirectory } from '../ledger/durable.ts'
-import { fullDiskIn, fullDiskOf, fullDiskText, probeFullDisk } from '../ledger/full-disk.ts'
-import { readBegun, readMeeting } from '../lock/index.ts'
-import { meetingOfRun } from '../rank/index.ts'
-import type { RunStatus } from '../record/run-status.ts'
-import { replaceFile } from '../base/temporary.ts'
-import type { AggregatorOptions } from './options.ts'
+} from '../../journal/disk-fault.ts'
+import { makeDirectory } from '../../ledger/durable.ts'
+import { fullDiskIn, fullDiskOf, fullDiskText, probeFullDisk } from '../../ledger/full-disk.ts'
+import { readBegun, readMeeting } from '../../lock/index.ts'
+import { meetingOfRun } from '../../rank/index.ts'
+import type { RunStatus } from '../../record/run-status.ts'
+import { replaceFile } from '../../base/temporary.ts'
+import type { AggregatorOptions } from '../options.ts'
 
 type Place = Pick<DiskFault, 'meeting' | 'run' | 'dir'>
 

@@ -2,12 +2,12 @@
 import { createHash, type Hash } from 'node:crypto'
 import { constants, rmSync, writeFileSync } from 'node:fs'
 import { appendFile, chmod, rename } from 'node:fs/promises'
-import { contentPath, isThere, makeStore, storeOf } from '../artifact/index.ts'
-import { ASSET_BYTES_MAX } from '../artifact/limits.ts'
-import { modesOf } from '../artifact/sharing.ts'
-import { messageOf } from '../base/errors.ts'
-import { removeAbandoned, temporaryPath } from '../base/temporary.ts'
-import type { Bodies } from '../wire/index.ts'
+import { contentPath, isThere, makeStore, storeOf } from '../../artifact/index.ts'
+import { ASSET_BYTES_MAX } from '../../artifact/limits.ts'
+import { modesOf } from '../../artifact/sharing.ts'
+import { messageOf } from '../../base/errors.ts'
+import { removeAbandoned, temporaryPath } from '../../base/temporary.ts'
+import type { Bodies } from '../../wire/index.ts'
 
 type Piece = Bodies['FILE']
 

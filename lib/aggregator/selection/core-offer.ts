@@ -4,9 +4,9 @@
  * A later job on the same port has the same rendezvous ID. So a node is admitted only if its ranks lived at
  * the same time as the head's, and no other job has taken its place in the launch.
  */
-import { JOIN_TIMEOUT_MS } from '../base/limits.ts'
-import type { Hello } from '../wire/index.ts'
-import { PEERS_AFTER_END_MS, PEERS_AFTER_START_MS } from './limits.ts'
+import { JOIN_TIMEOUT_MS } from '../../base/limits.ts'
+import type { Hello } from '../../wire/index.ts'
+import { PEERS_AFTER_END_MS, PEERS_AFTER_START_MS } from '../limits.ts'
 
 type Peer = NonNullable<Hello['peer']>
 
