@@ -1,6 +1,6 @@
 /** Entry point of `rankzero/launch`, for launchers that start their own workers. */
 export { RankzeroError } from './base/errors.ts'
-export { openSession, type Session } from './launch/session.ts'
+export { openSession, type Session } from './launch/launcher-api/session.ts'
 export type {
   ProcessExit,
   RunOptions,
@@ -10,4 +10,4 @@ export type {
   WorkerFailure,
   WorkerOptions,
   World,
-} from './launch/session-types.ts'
+} from './launch/launcher-api/session-types.ts'

@@ -6,18 +6,18 @@ import { messageOf, RankzeroError } from '../base/errors.ts'
 import { say } from '../base/terminal.ts'
 import { fileNameOf, findSetting, isKey, settingOf, variableText, type Sources } from '../config/find.ts'
 import { SETTING_NAMES, type SettingName } from '../config/settings.ts'
-import { declaredPart, type Part } from '../launch/core-part.ts'
-import { integerOption } from '../launch/declared.ts'
+import { declaredPart, type Part } from '../launch/selection/core-part.ts'
+import { integerOption } from '../launch/selection/declared.ts'
 import { disabledEnv } from '../launch/disabled.ts'
 import { supervise } from '../launch/index.ts'
 import type { Supervision } from '../launch/job.ts'
-import { serveLauncher, sizesOf, type Launcher } from '../launch/launcher-workers.ts'
+import { serveLauncher, sizesOf, type Launcher } from '../launch/launcher-api/launcher-workers.ts'
 import {
   NON_SESSION_SETTINGS,
   type OpenRequest,
   type Request,
   type SessionResult,
-} from '../launch/session-types.ts'
+} from '../launch/launcher-api/session-types.ts'
 import { parseHost } from '../rank/index.ts'
 import { nearest } from '../record/nearest.ts'
 import { withoutSecrets } from '../record/secrets.ts'

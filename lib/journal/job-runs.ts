@@ -23,12 +23,12 @@ export type LoggedClaim =
 export type JobLine =
   LoggedClaim | JobRun | (Extract<JobEvent, { trained: string } | { decided: string }> & { launch: string })
 
-/** A rank of a launch with undeclared nodes, or the run that its supervisor has found (launch/peers.ts). */
+/** A rank of a launch with undeclared nodes, or the run that its supervisor has found (launch/selection/peers.ts). */
 export type NodeLine =
   ((NodeClaim & { at: number }) | { run: string; isSameHost: boolean }) & { launch: string }
 export const nodesScope = (mark: string): string => `${mark} nodes`
 
-/** A supervisor that is declared as node 0 (launch/declared.ts). */
+/** A supervisor that is declared as node 0 (launch/selection/declared.ts). */
 export interface SeatLine { launch: string; pid: number; start: number }
 
 type AnyLine = JobLine | KeyLine | NodeLine | SeatLine

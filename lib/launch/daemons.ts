@@ -7,7 +7,7 @@ import { DAEMON_READY_MS, WATCH_CLOSELY_AFTER_MS, WATCH_CLOSELY_MS, WATCH_INTERV
 import type { Holder } from '../lock/key.ts'
 import type { ReplayProgress } from '../lock/replay.ts'
 import { spawnDaemon, type ReadyLine } from '../daemon/spawn.ts'
-import { askMeeting } from './meeting.ts'
+import { askMeeting } from './selection/meeting.ts'
 import { say } from '../base/terminal.ts'
 import { ReplayDisplay } from './replay.ts'
 

@@ -5,7 +5,7 @@ import { outcomeOf, statusOf } from './core-outcome.ts'
 import type { SuperviseOptions } from './job.ts'
 import { withOpenMpiCopies } from './open-mpi.ts'
 import { whyNotRunnable } from './runnable.ts'
-import { listen, type Heard } from './signals.ts'
+import { listen, type Heard } from './signals/signals.ts'
 import { Workers } from './workers.ts'
 
 /** The script still imports the client, and a tracker that is taken over must not reach its server. */

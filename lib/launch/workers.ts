@@ -1,14 +1,14 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import type { RankzeroError } from '../base/errors.ts'
 import { STOP_GRACE_MS, STOP_POLL_MS } from './limits.ts'
-import type { Console } from './console.ts'
+import type { Console } from './console/console.ts'
 import { isFailure, type Exit } from './core-outcome.ts'
-import { wholeScript } from './core-targets.ts'
-import { underNohup } from './processes.ts'
-import { Programs } from './programs.ts'
+import { wholeScript } from './signals/core-targets.ts'
+import { underNohup } from './signals/processes.ts'
+import { Programs } from './signals/programs.ts'
 import { say } from '../base/terminal.ts'
 import { whyNotStarted } from './runnable.ts'
-import { stop, treeOf } from './targets.ts'
+import { stop, treeOf } from './signals/targets.ts'
 
 export interface WorkersOptions {
   command: readonly string[]

@@ -19,7 +19,7 @@ export const withoutRequest: Run['shouldStop'] = async (agree) => {
 
 let hasTold = false
 
-/** Creates the file that `session.run()` looks for, in launch/session-launch.ts. */
+/** Creates the file that `session.run()` looks for, in launch/launcher-api/session-launch.ts. */
 function tellLauncher(): void {
   const path = process.env['RANKZERO_STOPPED_FILE']
   if (!path || hasTold) return

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { recount } from '../../lib/launch/core-backlog.ts'
+import { recount } from '../../lib/launch/backlog/core-backlog.ts'
 import { originOf } from '../state/sender.ts'
 
 it('adds undelivered points to known attempts, and numbers unknown attempts in order of start', () => {

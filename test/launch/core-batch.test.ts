@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { whyStopped } from '../../lib/launch/core-batch.ts'
+import { whyStopped } from '../../lib/launch/signals/core-batch.ts'
 
 /** What Slurm 22 says of a job between its SIGTERM and its end. */
 const job = (state: string, reason: string, restarts: number, more = ''): string =>

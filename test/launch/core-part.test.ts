@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { launcherOf, remoteHint, torchNodes } from '../../lib/launch/core-command.ts'
-import { partOf, type Part } from '../../lib/launch/core-part.ts'
+import { partOf, type Part } from '../../lib/launch/selection/core-part.ts'
 import { identify, meetingAt, meetingId, meetingOfRun, type Env, type Facts } from '../../lib/rank/index.ts'
 
 const words = (line: string): string[] => line.split(' ')

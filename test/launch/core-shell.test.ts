@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { partOf, type Part } from '../../lib/launch/core-part.ts'
+import { partOf, type Part } from '../../lib/launch/selection/core-part.ts'
 import { shellCommands, UNKNOWN } from '../../lib/launch/core-shell.ts'
 import { headCandidates, identify, type Env, type Facts } from '../../lib/rank/index.ts'
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { stepOf, targetsOf, type ProcessNode } from '../../lib/launch/core-targets.ts'
+import { stepOf, targetsOf, type ProcessNode } from '../../lib/launch/signals/core-targets.ts'
 
 let next = 0
 const node = (line: string, ...children: ProcessNode[]): ProcessNode => {

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { listJournals, openReader, shmDir } from '../../lib/journal/index.ts'
 import { childEnv } from '../../lib/launch/command.ts'
-import { partOf } from '../../lib/launch/core-part.ts'
+import { partOf } from '../../lib/launch/selection/core-part.ts'
 import { EventLog } from '../../lib/launch/events.ts'
 import { openAs } from '../../lib/launch/open.ts'
 import { identify, type Env, type Facts } from '../../lib/rank/index.ts'

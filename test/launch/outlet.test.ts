@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { Outlet } from '../../lib/launch/outlet.ts'
+import { Outlet } from '../../lib/launch/console/outlet.ts'
 import { CONSOLE_QUEUE_BYTES, CONSOLE_STALL_MS } from '../../lib/launch/limits.ts'
 
 test('who is full is given up, but not one that took something meanwhile', () => {

@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path'
 import { expect, it, vi } from 'vitest'
 import { HAS_PROC } from '../../lib/base/platform.ts'
 
-const PIPES = resolve(import.meta.dirname, '../../dist/launch/pipes.js')
+const PIPES = resolve(import.meta.dirname, '../../dist/launch/console/pipes.js')
 
 // Only Linux opens a pipe anew through /dev/fd.
 it.runIf(HAS_PROC).each([

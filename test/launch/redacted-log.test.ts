@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { RedactedLog } from '../../lib/launch/redacted-log.ts'
+import { RedactedLog } from '../../lib/launch/console/redacted-log.ts'
 
 function openLog() {
   const written: Buffer[] = []

@@ -4,11 +4,11 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { SAME_SIGNAL_MS } from '../../lib/base/limits.ts'
 import { CANARY_MS } from '../../lib/launch/limits.ts'
-import { terminalFacts, underNohup } from '../../lib/launch/processes.ts'
-import { listen, type Heard } from '../../lib/launch/signals.ts'
+import { terminalFacts, underNohup } from '../../lib/launch/signals/processes.ts'
+import { listen, type Heard } from '../../lib/launch/signals/signals.ts'
 
 // These depend on how the tests were started. supervise.long.test.ts has a real terminal and nohup.
-vi.mock('../../lib/launch/processes.ts', () => ({
+vi.mock('../../lib/launch/signals/processes.ts', () => ({
   terminalFacts: vi.fn<typeof terminalFacts>(() => ({ terminal: false, foreground: false })),
   underNohup: vi.fn<typeof underNohup>(() => false),
 }))

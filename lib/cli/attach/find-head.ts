@@ -1,4 +1,4 @@
-/** Looks for the run of a launch's rank 0 until it is found, for a peer's supervisor (launch/peers.ts). */
+/** Looks for the run of a launch's rank 0 until it is found, for a peer's supervisor (launch/selection/peers.ts). */
 import { hostname } from 'node:os'
 import { basename, dirname } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
@@ -10,7 +10,7 @@ import { present } from '../../base/assert.ts'
 import { sleep, wallMs } from '../../base/clock.ts'
 import { isRunning } from '../../base/platform.ts'
 import { addToJobLog, nodesScope, readJobLog, type NodeLine } from '../../journal/job-runs.ts'
-import { newestLaunch, type FoundHead, type NodeLaunch } from '../../launch/peers.ts'
+import { newestLaunch, type FoundHead, type NodeLaunch } from '../../launch/selection/peers.ts'
 import { writeJson } from '../../ledger/json-file.ts'
 import { readShared } from '../../lock/meeting.ts'
 import { unusedPath, type Unused } from '../../lock/resume.ts'

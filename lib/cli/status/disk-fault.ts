@@ -3,8 +3,8 @@ import { dirname, resolve } from 'node:path'
 import { RankzeroError } from '../../base/errors.ts'
 import {
   diskFaults, faultText, findFullDisk, readBacklog, type FullDiskReport,
-} from '../../launch/backlog.ts'
-import { recount, total, withBacklog, type Undelivered } from '../../launch/core-backlog.ts'
+} from '../../launch/backlog/backlog.ts'
+import { recount, total, withBacklog, type Undelivered } from '../../launch/backlog/core-backlog.ts'
 import { plural } from '../../base/terminal.ts'
 import { readEndpoint, readStatus } from '../../ledger/run-directory.ts'
 import type { RunStatus } from '../../record/run-status.ts'

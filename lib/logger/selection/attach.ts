@@ -32,7 +32,7 @@ export interface Attached {
   continuation?: Continuation | undefined
   /** The key and name that `rankzero run` was given, if it did not open this run under them. */
   labels?: { key: string; name?: string } | undefined
-  /** See `Attached` in launch/attach.ts. */
+  /** See `Attached` in launch/selection/attach.ts. */
   stagesSince?: number | undefined
 }
 

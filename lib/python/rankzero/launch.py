@@ -1,4 +1,4 @@
-"""For launchers that start their own workers. lib/launch/session.ts is the same for Node."""
+"""For launchers that start their own workers. lib/launch/launcher-api/session.ts is the same for Node."""
 
 import json
 import os

@@ -29,7 +29,7 @@ class Attached(NamedTuple):
     continuation: Mapping[str, Any] = {}
     """See `Continuation` in lib/record/run-state.ts."""
     stages_since: Optional[int] = None
-    """See `Attached` in lib/launch/attach.ts."""
+    """See `Attached` in lib/launch/selection/attach.ts."""
 
 
 class Request(NamedTuple):

@@ -70,7 +70,7 @@ def should_stop(flag: Optional[StopFlag], world_size: int, agree: Optional[Agree
 
 
 def _tell_launcher() -> None:
-    """Creates the file that `session.run()` looks for, in lib/launch/session-launch.ts."""
+    """Creates the file that `session.run()` looks for, in lib/launch/launcher-api/session-launch.ts."""
     path = os.environ.get("RANKZERO_STOPPED_FILE")
     try:
         if path:

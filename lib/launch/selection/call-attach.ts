@@ -1,8 +1,8 @@
 /** Runs `rankzero attach`, which uses the disk and the network for a supervisor. */
 import { spawn } from 'node:child_process'
-import { messageOf, RankzeroError } from '../base/errors.ts'
-import { parseJson } from '../base/subprocess.ts'
-import type { DaemonPlace } from './daemons.ts'
+import { messageOf, RankzeroError } from '../../base/errors.ts'
+import { parseJson } from '../../base/subprocess.ts'
+import type { DaemonPlace } from '../daemons.ts'
 
 type Answer<Result> = Result | { error: Pick<RankzeroError, 'code' | 'message' | 'remedy' | 'detail'> }
 

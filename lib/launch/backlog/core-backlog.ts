@@ -1,7 +1,7 @@
 /** Corrects the point counts of a run with the counters of its journals and spool files. Pure. */
-import { DEFAULT_ROLE, type Origin } from '../record/index.ts'
-import type { MemberStatus, RunStatus } from '../record/run-status.ts'
-import { roleField, roleOf } from '../state/membership/roles.ts'
+import { DEFAULT_ROLE, type Origin } from '../../record/index.ts'
+import type { MemberStatus, RunStatus } from '../../record/run-status.ts'
+import { roleField, roleOf } from '../../state/membership/roles.ts'
 
 /** A training process whose records are still on this node, with its own counts since `init()`. */
 export interface Undelivered {

@@ -4,7 +4,7 @@
  * `horovodrun --mpi` is `/bin/sh -c mpirun …`: a TERM to the shell leaves mpirun and all ranks running. srun
  * answers TERM by killing every task at once, so its step is told instead (targets.ts).
  */
-import { LAUNCHER_NAMES, WRAPPERS } from '../rank/index.ts'
+import { LAUNCHER_NAMES, WRAPPERS } from '../../rank/index.ts'
 
 export interface ProcessNode {
   pid: number

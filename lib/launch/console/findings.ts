@@ -1,11 +1,11 @@
 /** Prints each finding and backend problem of a job on stderr once: when it happens, or else at exit. */
-import { wallMs } from '../base/clock.ts'
-import { answered } from '../base/subprocess.ts'
-import { say } from '../base/terminal.ts'
-import { isInMemory, shmDir } from '../journal/index.ts'
-import { noticesPath, takeNotices } from '../journal/notices.ts'
-import { findingLine } from '../record/finding-text.ts'
-import type { RunStatus } from '../record/run-status.ts'
+import { wallMs } from '../../base/clock.ts'
+import { answered } from '../../base/subprocess.ts'
+import { say } from '../../base/terminal.ts'
+import { isInMemory, shmDir } from '../../journal/index.ts'
+import { noticesPath, takeNotices } from '../../journal/notices.ts'
+import { findingLine } from '../../record/finding-text.ts'
+import type { RunStatus } from '../../record/run-status.ts'
 
 export class FindingPrinter {
   readonly #shm: string

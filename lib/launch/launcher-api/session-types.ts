@@ -1,8 +1,8 @@
 /** The options of `rankzero/launch`, and the JSON lines that it exchanges with `rankzero session`. */
-import type { ErrorCode } from '../base/errors.ts'
-import type { Rate } from '../config/kinds.ts'
-import type { SettingName, Settings } from '../config/settings.ts'
-import type { KeyRef } from '../config/values.ts'
+import type { ErrorCode } from '../../base/errors.ts'
+import type { Rate } from '../../config/kinds.ts'
+import type { SettingName, Settings } from '../../config/settings.ts'
+import type { KeyRef } from '../../config/values.ts'
 
 /** Sessions have their own options for workers, and `keep` belongs to `artifacts gc`. */
 export const NON_SESSION_SETTINGS = [

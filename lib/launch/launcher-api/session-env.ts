@@ -1,5 +1,5 @@
 /** The environment of one worker of a session. lib/python/rankzero/launch.py has the same. */
-import { RankzeroError } from '../base/errors.ts'
+import { RankzeroError } from '../../base/errors.ts'
 import type { WorkerOptions } from './session-types.ts'
 
 /** @param first The environment of rank 0. */

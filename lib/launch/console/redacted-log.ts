@@ -1,6 +1,6 @@
 /** Redacts a stream of console output on its way into a log file. All other bytes stay as they are. */
-import { CONSOLE_PARTIAL_MS, CONSOLE_REDACTED_LINE_BYTES_MAX } from './limits.ts'
-import { withoutSecrets } from '../record/secrets.ts'
+import { CONSOLE_PARTIAL_MS, CONSOLE_REDACTED_LINE_BYTES_MAX } from '../limits.ts'
+import { withoutSecrets } from '../../record/secrets.ts'
 
 /** A name and its value may arrive in separate reads, so an unfinished line waits a moment for its end. */
 export class RedactedLog {

@@ -1,5 +1,5 @@
 import { constants } from 'node:fs'
-import { HAS_PROC, procFile, procLink, statOf } from '../base/platform.ts'
+import { HAS_PROC, procFile, procLink, statOf } from '../../base/platform.ts'
 
 /** Whether a signal of the terminal reaches COMMAND without us. */
 export function terminalFacts(): { terminal: boolean; foreground: boolean } {

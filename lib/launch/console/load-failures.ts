@@ -1,10 +1,10 @@
 /** The parts of rankzero that failed to load in the job's Python, as take/sitecustomize.py reports them. */
 import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { readOwn, whyNotOurs } from '../base/files.ts'
-import { JSON_FILE_BYTES_MAX } from '../base/limits.ts'
-import { shmDir } from '../journal/index.ts'
-import type { SupervisorEvent } from '../record/index.ts'
+import { readOwn, whyNotOurs } from '../../base/files.ts'
+import { JSON_FILE_BYTES_MAX } from '../../base/limits.ts'
+import { shmDir } from '../../journal/index.ts'
+import type { SupervisorEvent } from '../../record/index.ts'
 
 /** This file is no failure: a process has imported a tracker of `--take`. */
 const IMPORTED = 'imported'

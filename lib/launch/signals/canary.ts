@@ -7,8 +7,8 @@
  * standard input ends with us); without it a signal counts as ours alone.
  */
 import { spawn, type ChildProcess } from 'node:child_process'
-import { monotonicMs } from '../base/clock.ts'
-import { CANARY_MS } from './limits.ts'
+import { monotonicMs } from '../../base/clock.ts'
+import { CANARY_MS } from '../limits.ts'
 
 /** No core file of a QUIT. */
 const SITS = ['-c', 'ulimit -c 0; exec cat']

@@ -1,7 +1,7 @@
-import { monotonicMs, wallMs } from '../base/clock.ts'
-import { SAME_SIGNAL_MS } from '../base/limits.ts'
+import { monotonicMs, wallMs } from '../../base/clock.ts'
+import { SAME_SIGNAL_MS } from '../../base/limits.ts'
 import { Canary } from './canary.ts'
-import { isManaged, passesOn } from './core-outcome.ts'
+import { isManaged, passesOn } from '../core-outcome.ts'
 import { terminalFacts, underNohup } from './processes.ts'
 
 const ENDING = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const

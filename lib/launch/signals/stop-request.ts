@@ -4,15 +4,15 @@
  * A request goes to the aggregator, which tells the ranks and supervisors of all nodes. In case that fails,
  * the supervisor marks the journals of its own node a little later. The ranks' collective does the rest.
  */
-import { monotonicMs } from '../base/clock.ts'
-import { isRunning } from '../base/platform.ts'
-import { say } from '../base/terminal.ts'
-import { listJournals, openReader, shmDir, type JournalReader } from '../journal/index.ts'
-import { jobRunsPath, readJobRuns } from '../journal/job-runs.ts'
-import { isStoppable, markStop } from '../journal/stop-marks.ts'
-import { StopMark } from '../record/stop.ts'
-import { STOP_ANSWER_MS, STOP_LOCALLY_MS, STOP_POLL_MS } from './limits.ts'
-import type { Runs } from './runs.ts'
+import { monotonicMs } from '../../base/clock.ts'
+import { isRunning } from '../../base/platform.ts'
+import { say } from '../../base/terminal.ts'
+import { listJournals, openReader, shmDir, type JournalReader } from '../../journal/index.ts'
+import { jobRunsPath, readJobRuns } from '../../journal/job-runs.ts'
+import { isStoppable, markStop } from '../../journal/stop-marks.ts'
+import { StopMark } from '../../record/stop.ts'
+import { STOP_ANSWER_MS, STOP_LOCALLY_MS, STOP_POLL_MS } from '../limits.ts'
+import type { Runs } from '../runs.ts'
 
 export interface StopOptions {
   env: NodeJS.ProcessEnv

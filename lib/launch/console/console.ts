@@ -14,23 +14,23 @@ import { closeSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { join } from 'node:path'
 import { TextDecoder } from 'node:util'
-import { consolePath } from '../ledger/run-paths.ts'
-import { ask } from '../base/subprocess.ts'
-import { monotonicMs, sleep, wallMs } from '../base/clock.ts'
-import { DISK_ANSWER_MS } from '../base/limits.ts'
+import { consolePath } from '../../ledger/run-paths.ts'
+import { ask } from '../../base/subprocess.ts'
+import { monotonicMs, sleep, wallMs } from '../../base/clock.ts'
+import { DISK_ANSWER_MS } from '../../base/limits.ts'
 import {
   CONSOLE_DRAIN_MS, CONSOLE_FILE_STALLS, CONSOLE_HELD_CHARS_MAX, CONSOLE_HELD_LINES_MAX, CONSOLE_HOLD_MS,
   CONSOLE_PARTIAL_MS, CONSOLE_QUIET_MS, CONSOLE_REDRAW_MS, CONSOLE_STALL_MS, CONSOLE_TICK_MS,
-} from './limits.ts'
-import { Lines, uncoloured } from '../record/lines.ts'
-import { secretsOf } from '../record/secret-names.ts'
-import { withoutSecrets } from '../record/secrets.ts'
+} from '../limits.ts'
+import { Lines, uncoloured } from '../../record/lines.ts'
+import { secretsOf } from '../../record/secret-names.ts'
+import { withoutSecrets } from '../../record/secrets.ts'
 import {
   type Block, blockLine, Collapser, prefixOf, shownBlock, type Stream,
-} from '../query/streams/core-collapse.ts'
+} from '../../query/streams/core-collapse.ts'
 import { fileOutlet, standardOutlet, type Outlet } from './outlet.ts'
 import { keepReading, makePipes, restOf, type Pipe } from './pipes.ts'
-import { beforeWeSay, count, say } from '../base/terminal.ts'
+import { beforeWeSay, count, say } from '../../base/terminal.ts'
 import { RedactedLog } from './redacted-log.ts'
 
 export type ConsoleMode = 'collapse' | 'prefix'

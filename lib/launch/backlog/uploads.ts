@@ -1,10 +1,10 @@
 /** A supervisor's wait for the files that its node is still uploading. */
-import { monotonicMs, sleep } from '../base/clock.ts'
-import { UPLOAD_STALL_MS } from '../base/limits.ts'
-import { say } from '../base/terminal.ts'
-import { END_POLL_MS } from '../delivery/limits.ts'
-import { closeNotices, takeNotices } from '../journal/notices.ts'
-import { fileNoticesPath, uploadsPath, UploadWait } from '../journal/uploads.ts'
+import { monotonicMs, sleep } from '../../base/clock.ts'
+import { UPLOAD_STALL_MS } from '../../base/limits.ts'
+import { say } from '../../base/terminal.ts'
+import { END_POLL_MS } from '../../delivery/limits.ts'
+import { closeNotices, takeNotices } from '../../journal/notices.ts'
+import { fileNoticesPath, uploadsPath, UploadWait } from '../../journal/uploads.ts'
 
 export class Uploads {
   readonly #shm: () => string | null

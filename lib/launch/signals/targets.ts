@@ -1,11 +1,11 @@
 import { execFile } from 'node:child_process'
 import { hostname } from 'node:os'
 import { promisify } from 'node:util'
-import { listProcesses } from '../base/platform.ts'
-import { SLURM_ANSWER_MS } from './limits.ts'
-import { messageOf } from '../base/errors.ts'
+import { listProcesses } from '../../base/platform.ts'
+import { SLURM_ANSWER_MS } from '../limits.ts'
+import { messageOf } from '../../base/errors.ts'
 import { stepOf, targetsOf, type ProcessNode, type Target } from './core-targets.ts'
-import { say } from '../base/terminal.ts'
+import { say } from '../../base/terminal.ts'
 
 const run = promisify(execFile)
 

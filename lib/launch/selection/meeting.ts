@@ -1,7 +1,7 @@
-import { parseJson, readAside } from '../base/subprocess.ts'
+import { parseJson, readAside } from '../../base/subprocess.ts'
 // Not the room's door: that one loads SQLite, which the supervisor must be able to live without.
-import { findMeeting, meetingPath } from '../lock/meeting.ts'
-import type { Endpoint } from '../record/run-status.ts'
+import { findMeeting, meetingPath } from '../../lock/meeting.ts'
+import type { Endpoint } from '../../record/run-status.ts'
 
 /**
  * The meeting file, in whichever of the lock directories the daemons use: the first may be on a disk that

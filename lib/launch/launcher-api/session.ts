@@ -5,9 +5,9 @@ import { spawn } from 'node:child_process'
 import { Socket } from 'node:net'
 import { resolve } from 'node:path'
 import { createInterface } from 'node:readline'
-import { messageOf, RankzeroError } from '../base/errors.ts'
-import { refuseWindows } from '../base/platform.ts'
-import { ownCli } from '../daemon/spawn.ts'
+import { messageOf, RankzeroError } from '../../base/errors.ts'
+import { refuseWindows } from '../../base/platform.ts'
+import { ownCli } from '../../daemon/spawn.ts'
 import { rankEnv } from './session-env.ts'
 import type {
   Attempt,

@@ -8,8 +8,8 @@
  */
 import {
   isPodSource, masterAddress, meetingAt, meetingId, parseHost, type Env, type Facts, type Identity,
-} from '../rank/index.ts'
-import { callsLauncher, launcherOf, startsRemote, torchNodesOf, type TorchNodes } from './core-command.ts'
+} from '../../rank/index.ts'
+import { callsLauncher, launcherOf, startsRemote, torchNodesOf, type TorchNodes } from '../core-command.ts'
 
 /** Where the head is: `here`; `away`, unnamed; or on a host that may be ours. */
 export type HeadPlace = 'here' | 'away' | { host: string }

@@ -1,5 +1,5 @@
 /** The command that delivers what waits, as it is offered. Pure. */
-import { RankzeroError } from '../base/errors.ts'
+import { RankzeroError } from '../../base/errors.ts'
 
 /** Whether runs cannot be below `dir`, as nothing can be locked there; elsewhere they can. */
 export const isLockless = (error: unknown, dir: string): boolean =>

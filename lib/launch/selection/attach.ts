@@ -1,16 +1,16 @@
 /** The supervisor's call of `rankzero attach` (cli/attach/index.ts), which finds the run to continue. */
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
-import { RankzeroError, type ErrorCode } from '../base/errors.ts'
-import { say } from '../base/terminal.ts'
-import { signatureOf } from '../lock/core-requeue.ts'
-import { restartCount } from '../lock/resume.ts'
-import { DEFAULT_ROLE } from '../record/index.ts'
+import { RankzeroError, type ErrorCode } from '../../base/errors.ts'
+import { say } from '../../base/terminal.ts'
+import { signatureOf } from '../../lock/core-requeue.ts'
+import { restartCount } from '../../lock/resume.ts'
+import { DEFAULT_ROLE } from '../../record/index.ts'
 import { callAttach } from './call-attach.ts'
 import type { Part } from './core-part.ts'
-import type { DaemonPlace } from './daemons.ts'
-import type { JobPlace, SuperviseOptions, Wanted } from './job.ts'
-import type { Continuation } from '../record/run-state.ts'
+import type { DaemonPlace } from '../daemons.ts'
+import type { JobPlace, SuperviseOptions, Wanted } from '../job.ts'
+import type { Continuation } from '../../record/run-state.ts'
 
 export const RESUME_MODES: readonly string[] = ['allow', 'must', 'never']
 

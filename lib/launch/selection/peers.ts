@@ -5,11 +5,11 @@
  * run under the launch's rendezvous ID (aggregator/selection/peers.ts). The others look for it, and become its guests.
  */
 import { join } from 'node:path'
-import { HEAD_WARNING_MS, RECONNECT_MS_MAX } from '../agent/limits.ts'
-import { monotonicMs, sleep, wallMs } from '../base/clock.ts'
-import { messageOf } from '../base/errors.ts'
-import { isRunning } from '../base/platform.ts'
-import { say } from '../base/terminal.ts'
+import { HEAD_WARNING_MS, RECONNECT_MS_MAX } from '../../agent/limits.ts'
+import { monotonicMs, sleep, wallMs } from '../../base/clock.ts'
+import { messageOf } from '../../base/errors.ts'
+import { isRunning } from '../../base/platform.ts'
+import { say } from '../../base/terminal.ts'
 import {
   addToJobLog,
   nodesScope,
@@ -17,14 +17,14 @@ import {
   sizeOfJobLog,
   type JobLine,
   type NodeLine,
-} from '../journal/job-runs.ts'
-import { place as placeClaims, type Decision, type NodeClaim } from '../rank/index.ts'
-import type { SupervisorEvent } from '../record/index.ts'
+} from '../../journal/job-runs.ts'
+import { place as placeClaims, type Decision, type NodeClaim } from '../../rank/index.ts'
+import type { SupervisorEvent } from '../../record/index.ts'
 import { callAttach } from './call-attach.ts'
-import type { DaemonPlace } from './daemons.ts'
+import type { DaemonPlace } from '../daemons.ts'
 import { DECLARE_NODES } from './declared.ts'
-import type { EventLog, RunLog } from './events.ts'
-import { RUN_NAME_POLL_MS } from './limits.ts'
+import type { EventLog, RunLog } from '../events.ts'
+import { RUN_NAME_POLL_MS } from '../limits.ts'
 
 /** One start of this node's ranks. */
 export interface NodeLaunch extends NodeClaim {

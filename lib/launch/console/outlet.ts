@@ -2,11 +2,11 @@ import { spawn } from 'node:child_process'
 import { constants, fstatSync, openSync, write, writeSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { isatty } from 'node:tty'
-import { monotonicMs } from '../base/clock.ts'
-import { errnoOf } from '../base/errors.ts'
+import { monotonicMs } from '../../base/clock.ts'
+import { errnoOf } from '../../base/errors.ts'
 import {
   CONSOLE_QUEUE_BYTES, CONSOLE_RETRY_MS_MAX, CONSOLE_RETRY_MS_MIN, CONSOLE_STALL_MS,
-} from './limits.ts'
+} from '../limits.ts'
 
 /** Writes some of `bytes`; 0 when there is no room now. Never before the caller has returned. */
 type Put = (bytes: Uint8Array, done: (error: Error | null, written: number) => void) => void

@@ -1,7 +1,7 @@
 /** The programs that a worker's shell has started. They are part of the worker, and may outlive the shell. */
 import { constants } from 'node:os'
-import { isRunning, procFile, procLink, procStart } from '../base/platform.ts'
-import { WRAPPERS } from '../rank/index.ts'
+import { isRunning, procFile, procLink, procStart } from '../../base/platform.ts'
+import { WRAPPERS } from '../../rank/index.ts'
 import { isDaemon, targetsOf, type ProcessNode, type Target } from './core-targets.ts'
 import { signalProcess, treeOf } from './targets.ts'
 
