@@ -21,8 +21,8 @@ import { join } from 'node:path'
 import { openPlain } from '../base/files.ts'
 import { ASSET_BYTES_MAX, ASSET_CHUNK_BYTES } from './limits.ts'
 import { temporaryPath } from '../base/temporary.ts'
-import { createFile, ensureStore, modesOf } from './sharing.ts'
-import { isIntact, markUsed, removeStamp, type Content } from './usage.ts'
+import { createFile, ensureStore, modesOf } from './store/sharing.ts'
+import { isIntact, markUsed, removeStamp, type Content } from './store/usage.ts'
 
 export type { Content }
 

@@ -22,14 +22,14 @@ import {
 } from '../record/artifact.ts'
 import { suggestedRank } from './core-shards.ts'
 import { contentPath, digestOf, keep, makeStore, renew, storeOf, type Content } from './index.ts'
-import { keepSmall } from './keep-small.ts'
-import { listReference } from './reference.ts'
-import { keyOf, NoSpaceError, requireSpace, stampOf } from './snapshot-copy.ts'
+import { keepSmall } from './store/keep-small.ts'
+import { listReference } from './references/reference.ts'
+import { keyOf, NoSpaceError, requireSpace, stampOf } from './store/snapshot-copy.ts'
 import {
   adoptCopies, finishSnapshot, hashCopy, readInventory, readResult, type Copy,
-} from './snapshot-store.ts'
+} from './store/snapshot-store.ts'
 import { snapshotsOf } from './snapshot.ts'
-import { filesOf } from './walk.ts'
+import { filesOf } from './store/walk.ts'
 
 export interface PartOrder {
   /** Of the run directories. */

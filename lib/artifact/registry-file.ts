@@ -17,8 +17,8 @@ import {
 } from '../ledger/sqlite.ts'
 import { REGISTRY_TRY_PAUSE_MS } from './limits.ts'
 import { makeStore, storeOf } from './index.ts'
-import { makeLayout } from './layout.ts'
-import { ensureFile, modesOf } from './sharing.ts'
+import { makeLayout } from './oci/layout.ts'
+import { ensureFile, modesOf } from './store/sharing.ts'
 
 export const REGISTRY_FILE = 'registry.sqlite'
 

@@ -22,9 +22,9 @@ import { ARTIFACT_SKIPPED_MAX, ARTIFACT_TICK_MS, SNAPSHOT_INLINE_BYTES_MAX } fro
 import { ownerOf, type ArtifactSaid, type Inventory, type InventoryFile } from '../record/artifact.ts'
 import { replaceFile } from '../base/temporary.ts'
 import { makeStore, storeOf } from './index.ts'
-import { makeDirectories, modesOf } from './sharing.ts'
-import { copyFiles, NoSpaceError, stampOf, type Source } from './snapshot-copy.ts'
-import { filesOf, whyUnreadable, type Found } from './walk.ts'
+import { makeDirectories, modesOf } from './store/sharing.ts'
+import { copyFiles, NoSpaceError, stampOf, type Source } from './store/snapshot-copy.ts'
+import { filesOf, whyUnreadable, type Found } from './store/walk.ts'
 
 export const INVENTORY = 'files.json'
 export const snapshotsOf = (parent: string): string => join(storeOf(parent), 'snapshots')

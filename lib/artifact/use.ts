@@ -15,11 +15,11 @@ import { sourceOf } from '../ledger/source.ts'
 import { askHead, awaitEarlierCalls, type Wanted } from './ask-head.ts'
 import { referenceOf } from './core-names.ts'
 import { contentPath, storeOf, type Content } from './index.ts'
-import { LAID_OUT } from './laid-out.ts'
+import { LAID_OUT } from './store/laid-out.ts'
 import { openRegistry, type ArtifactFile, type Registry, type Version } from './registry.ts'
 import { REGISTRY_FILE } from './registry-file.ts'
-import { makeDirectories, modesOf } from './sharing.ts'
-import { isIntact, markUsed, REPAIR } from './usage.ts'
+import { makeDirectories, modesOf } from './store/sharing.ts'
+import { isIntact, markUsed, REPAIR } from './store/usage.ts'
 
 export interface InUse {
   /** `digits:3`. */

@@ -2,10 +2,10 @@
  * Versions as the registry's file has them, within a transaction of who asks.
  */
 import type { SqlRow, Value } from '../ledger/sqlite.ts'
-import type { Descriptor } from './core-manifest.ts'
+import type { Descriptor } from './oci/core-manifest.ts'
 import { LATEST, UNNUMBERED } from './core-names.ts'
 import { labelerOf, type Lookup } from './core-projects.ts'
-import type { Published } from './layout.ts'
+import type { Published } from './oci/layout.ts'
 import type { RegistryFile } from './registry-file.ts'
 import type { Version } from './types.ts'
 

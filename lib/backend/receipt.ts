@@ -8,7 +8,7 @@
 import { join } from 'node:path'
 import { makeStore, storeOf } from '../artifact/index.ts'
 import type { Version } from '../artifact/registry.ts'
-import { makeDirectories, modesOf } from '../artifact/sharing.ts'
+import { makeDirectories, modesOf } from '../artifact/store/sharing.ts'
 import { readJson } from '../ledger/json-file.ts'
 import { tryLock } from '../ledger/lockdb.ts'
 import { RECEIPT_BUSY_MS } from './limits.ts'

@@ -10,7 +10,7 @@ import { digestIn, digestReference, isExact } from '../artifact/core-names.ts'
 import { resolveReference } from '../artifact/core-projects.ts'
 import { isThere } from '../artifact/index.ts'
 import { ANSWER_POLL_MS, AGGREGATOR_ABSENT_MS, ASSET_SEND_MS } from '../artifact/limits.ts'
-import { filesIn } from '../artifact/manifests.ts'
+import { filesIn } from '../artifact/oci/manifests.ts'
 import { NO_AGGREGATOR, StallTimeout } from '../artifact/stall-timeout.ts'
 import {
   addEntries,

@@ -1,6 +1,6 @@
 /** Uploads the files of a node other than the head node. It runs in a subprocess of the agent. */
 import { isThere } from '../artifact/index.ts'
-import { blobOf } from '../artifact/manifests.ts'
+import { blobOf } from '../artifact/oci/manifests.ts'
 import { hexOf } from '../artifact/remote/core-index.ts'
 import { completeVersion } from '../artifact/remote/push.ts'
 import { contentsOf } from '../artifact/remote/read.ts'

@@ -1,7 +1,7 @@
-/** The artifact registry of a bucket, which the local one follows (artifact/mirror.ts). */
-import { describeVersion, parseManifest } from '../artifact/core-manifest.ts'
+/** The artifact registry of a bucket, which the local one follows (artifact/remote/mirror.ts). */
+import { describeVersion, parseManifest } from '../artifact/oci/core-manifest.ts'
 import { digestIn, digestReference, whyNoAlias } from '../artifact/core-names.ts'
-import { blobOf } from '../artifact/manifests.ts'
+import { blobOf } from '../artifact/oci/manifests.ts'
 import { hasRegistry, openRegistry, type Registry, type Version } from '../artifact/registry.ts'
 import {
   hexOf,

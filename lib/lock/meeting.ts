@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { makeShared } from '../artifact/sharing.ts'
+import { makeShared } from '../artifact/store/sharing.ts'
 import type { Found } from '../config/types.ts'
 import { readOwn } from '../base/files.ts'
 import { makeDirectory } from '../ledger/durable.ts'

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, utimesSync } from 'no
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import type { GcReport } from '../../lib/artifact/gc.ts'
+import type { GcReport } from '../../lib/artifact/retention/gc.ts'
 import { keep, renew, storeOf } from '../../lib/artifact/index.ts'
 import type { Version } from '../../lib/artifact/registry.ts'
 import { parseRule } from '../../lib/config/core-rules.ts'

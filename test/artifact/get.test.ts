@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { layOut, Staging } from '../../lib/artifact/lay-out.ts'
+import { layOut, Staging } from '../../lib/artifact/store/lay-out.ts'
 import { temporaryPath } from '../../lib/base/temporary.ts'
 import { open } from './kit.ts'
 

@@ -6,7 +6,7 @@ import {
 import { dirname, join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { RetryError } from '../../lib/artifact/part.ts'
-import { cleanSnapshots } from '../../lib/artifact/snapshot-cleanup.ts'
+import { cleanSnapshots } from '../../lib/artifact/store/snapshot-cleanup.ts'
 import { scratch } from '../journal/helpers.ts'
 import { Checkpoint, CLIENTS } from './snapshot-kit.ts'
 

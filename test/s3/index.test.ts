@@ -1,7 +1,7 @@
 /** The index of a bucket that several stores push to. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { describeVersion, REFERENCE_NAME, type Descriptor } from '../../lib/artifact/core-manifest.ts'
+import { describeVersion, REFERENCE_NAME, type Descriptor } from '../../lib/artifact/oci/core-manifest.ts'
 import {
   addEntries, emptyIndex, findEntry, hexOf, indexText, parseIndex, withoutRemoved, type Entry,
 } from '../../lib/artifact/remote/core-index.ts'

@@ -18,7 +18,7 @@ const SEAMS = {
   'lib/ledger/lockdb.ts': 'ledger.ts', 'lib/journal/index.ts': 'journal.ts',
   'lib/journal/process.ts': 'process.ts', 'lib/backend/jsonl.ts': 'backend.ts',
   'lib/artifact/registry.ts': 'registry.ts', 'lib/base/temporary.ts': 'temporary.ts',
-  'lib/artifact/sharing.ts': 'sharing.ts', 'lib/base/native.ts': 'native.ts',
+  'lib/artifact/store/sharing.ts': 'sharing.ts', 'lib/base/native.ts': 'native.ts',
   'lib/indexer/schedule.ts': 'indexer.ts', 'lib/query/copy.ts': 'copy.ts',
 }
 

@@ -7,7 +7,7 @@
 import { readFileSync } from 'node:fs'
 import { contentPath, isThere } from '../../artifact/index.ts'
 import type { Storer } from '../../artifact/storer.ts'
-import { writeVersionUpdates } from '../../artifact/version-updates.ts'
+import { writeVersionUpdates } from '../../artifact/remote/version-updates.ts'
 import { isBucketDir } from '../../base/bucket-dir.ts'
 import { monotonicMs } from '../../base/clock.ts'
 import { UPLOAD_STALL_MS } from '../../base/limits.ts'

@@ -2,7 +2,7 @@
 import { hostname } from 'node:os'
 import { dirname } from 'node:path'
 import { isThere } from '../../artifact/index.ts'
-import { writeVersionUpdates } from '../../artifact/version-updates.ts'
+import { writeVersionUpdates } from '../../artifact/remote/version-updates.ts'
 import type { StreamAsset } from '../../backend/port.ts'
 import { isBucketDir, isGuestDir } from '../../base/bucket-dir.ts'
 import { monotonicMs, wallMs } from '../../base/clock.ts'

@@ -1,5 +1,5 @@
 /** Removes the leftovers of this run's snapshots, as soon as the ledger shows that nothing needs them. */
-import { cleanSnapshots } from '../../artifact/snapshot-cleanup.ts'
+import { cleanSnapshots } from '../../artifact/store/snapshot-cleanup.ts'
 import { SNAPSHOT_CLEAN_MS } from '../limits.ts'
 import type { Artifacts } from '../../state/metadata/artifacts.ts'
 

@@ -7,7 +7,7 @@
 import { S3_ASSETS_BYTES } from '../../s3/limits.ts'
 import { sha256Of } from '../../s3/connection.ts'
 import { bytesOf, type ArtifactFile } from '../core-files.ts'
-import { describeParts, describeVersion, parseManifest, type Descriptor } from '../core-manifest.ts'
+import { describeParts, describeVersion, parseManifest, type Descriptor } from '../oci/core-manifest.ts'
 import { addEntries, hexOf, type RemoteIndex } from './core-index.ts'
 import type { RemoteStore } from './store.ts'
 import type { Uploader } from './uploader.ts'

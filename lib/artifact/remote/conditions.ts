@@ -2,7 +2,7 @@
 import { RankzeroError } from '../../base/errors.ts'
 import { hasStatus } from '../../s3/core-error.ts'
 import type { Bucket } from '../../s3/index.ts'
-import { LAYOUT } from '../core-manifest.ts'
+import { LAYOUT } from '../oci/core-manifest.ts'
 
 interface Store {
   bucket: Bucket

@@ -6,9 +6,9 @@
  * Invariants: a number is never given to another version; descriptors that other tools add are kept.
  */
 import { RankzeroError } from '../../base/errors.ts'
-import { INDEX_TYPE, type Descriptor } from '../core-manifest.ts'
+import { INDEX_TYPE, type Descriptor } from '../oci/core-manifest.ts'
 import { digestIn, digestReference, LATEST, UNNUMBERED } from '../core-names.ts'
-import { nameAnnotations } from '../core-oci-name.ts'
+import { nameAnnotations } from '../oci/core-oci-name.ts'
 import {
   collectionOf, labelerOf, lookupIn, resolveReference, scopeOf, type Lookup,
 } from '../core-projects.ts'

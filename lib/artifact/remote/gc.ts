@@ -15,9 +15,9 @@ import {
   ASSET_SEND_MS, S3_INDEX_BYTES_MAX, S3_LOCK_MS, S3_SWEEP_MS, S3_UNNEEDED_MAX, S3_UPLOAD_KEEP_MS,
 } from '../limits.ts'
 import { mapParallel } from '../../s3/parallel.ts'
-import { judge, type Verdict } from '../core-retention.ts'
-import type { GcReport } from '../gc.ts'
-import type { Contents } from '../sweep.ts'
+import { judge, type Verdict } from '../retention/core-retention.ts'
+import type { GcReport } from '../retention/gc.ts'
+import type { Contents } from '../retention/sweep.ts'
 import type { Version } from '../types.ts'
 import { assetsName } from './assets.ts'
 import { byAge, findEntry, hexOf, idOf, type RemoteIndex } from './core-index.ts'

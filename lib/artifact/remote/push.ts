@@ -1,8 +1,8 @@
 /** Brings versions of a local store to a bucket: first their files, then their manifests, then the index. */
 import { setImmediate } from 'node:timers/promises'
 import { isUri } from '../../record/artifact.ts'
-import { parseManifest, typed, type Descriptor } from '../core-manifest.ts'
-import { blobOf } from '../manifests.ts'
+import { parseManifest, typed, type Descriptor } from '../oci/core-manifest.ts'
+import { blobOf } from '../oci/manifests.ts'
 import type { Registry, Version } from '../registry.ts'
 import {
   addEntries, hexOf, reserveNumber, restoreRemoved, type Entry, type RemoteIndex, type Reservation,

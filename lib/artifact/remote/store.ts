@@ -14,7 +14,7 @@ import { Bucket, openBucket, parseS3Uri, type BucketOptions } from '../../s3/ind
 import { abortUpload, openUploadsBelow } from '../../s3/multipart.ts'
 import type { ObjectStore } from '../../s3/object-store.ts'
 import { mapParallel } from '../../s3/parallel.ts'
-import { parseManifest, type Manifest } from '../core-manifest.ts'
+import { parseManifest, type Manifest } from '../oci/core-manifest.ts'
 import { checkConditions, learnEtagForm } from './conditions.ts'
 import { emptyIndex, indexText, parseIndex, type RemoteIndex } from './core-index.ts'
 

@@ -18,7 +18,7 @@ import {
 import type { Payload } from '../../s3/index.ts'
 import { mapParallel } from '../../s3/parallel.ts'
 import { contentPath, isThere, storeOf, type Content } from '../index.ts'
-import { removeStamp } from '../usage.ts'
+import { removeStamp } from '../store/usage.ts'
 import type { RemoteIndex } from './core-index.ts'
 import type { RemoteStore } from './store.ts'
 

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import type { Checked } from '../../artifact/check.ts'
+import type { Checked } from '../../artifact/references/check.ts'
 import { RankzeroError } from '../../base/errors.ts'
 import { count, plural } from '../../base/terminal.ts'
 import { printableAll } from '../../base/printable.ts'

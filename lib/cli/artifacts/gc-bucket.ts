@@ -1,5 +1,5 @@
 /** `gc` in the bucket of the runs: versions, media, and this machine's copies of both. */
-import type { GcReport } from '../../artifact/gc.ts'
+import type { GcReport } from '../../artifact/retention/gc.ts'
 import { collectRemote, type RemoteGcOptions } from '../../artifact/remote/gc.ts'
 import { ARTIFACTS_FOLDER } from '../../base/bucket-dir.ts'
 import { RankzeroError } from '../../base/errors.ts'

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { storageBy, type Holder } from '../../artifact/core-storage.ts'
+import { storageBy, type Holder } from '../../artifact/retention/core-storage.ts'
 import type { Registry, Version } from '../../artifact/registry.ts'
 import { byAge } from '../../artifact/remote/core-index.ts'
 import { RankzeroError } from '../../base/errors.ts'

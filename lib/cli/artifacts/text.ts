@@ -3,8 +3,8 @@ import type { ArtifactFile, AuditLine, Version } from '../../artifact/registry.t
 import type { Diff } from '../../artifact/core-diff.ts'
 import type { Lineage, Step } from '../../artifact/core-lineage.ts'
 import { labelerOf } from '../../artifact/core-projects.ts'
-import type { Storage } from '../../artifact/core-storage.ts'
-import type { GcReport } from '../../artifact/gc.ts'
+import type { Storage } from '../../artifact/retention/core-storage.ts'
+import type { GcReport } from '../../artifact/retention/gc.ts'
 import { brief, count, plural } from '../../base/terminal.ts'
 import { style, table } from '../io/output.ts'
 

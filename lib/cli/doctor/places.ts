@@ -2,7 +2,7 @@
 import { existsSync, mkdtempSync, rmdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { storeOf } from '../../artifact/index.ts'
-import { isLinked } from '../../artifact/layout.ts'
+import { isLinked } from '../../artifact/oci/layout.ts'
 import { hasRegistry } from '../../artifact/registry.ts'
 import { procFile } from '../../base/platform.ts'
 import { plural } from '../../base/terminal.ts'

@@ -1,5 +1,5 @@
 /** Which references `rankzero artifacts check` looks at. */
-import { checkFiles, checkRead, type Checked } from '../../artifact/check.ts'
+import { checkFiles, checkRead, type Checked } from '../../artifact/references/check.ts'
 import { collectionOf } from '../../artifact/core-projects.ts'
 import { hasRegistry, type Version } from '../../artifact/registry.ts'
 import { readStatus } from '../../ledger/run-directory.ts'

@@ -1,7 +1,7 @@
 import { whyNoAlias } from '../../artifact/core-names.ts'
 import { scopeOf } from '../../artifact/core-projects.ts'
-import { storageBy, type Holder, type Storage } from '../../artifact/core-storage.ts'
-import type { LaidOut } from '../../artifact/lay-out.ts'
+import { storageBy, type Holder, type Storage } from '../../artifact/retention/core-storage.ts'
+import type { LaidOut } from '../../artifact/store/lay-out.ts'
 import type { AuditLine, Version } from '../../artifact/registry.ts'
 import {
   auditLineOf, findEntry, hexOf, lookupOf, moveAlias, movedAt, withoutRemoved,

@@ -1,5 +1,5 @@
 /** Running totals of stored bytes by name, run and type, and over time. Pure. */
-import { StorageTotals } from '../../artifact/core-storage.ts'
+import { StorageTotals } from '../../artifact/retention/core-storage.ts'
 import { GROWTH_POINTS_MAX } from '../limits.ts'
 import type { Grouping, Growth, StorageReport } from './types.ts'
 

@@ -2,7 +2,7 @@
 import { dirname, resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { resolveReference, scopeOf } from '../../artifact/core-projects.ts'
-import { filesIn } from '../../artifact/manifests.ts'
+import { filesIn } from '../../artifact/oci/manifests.ts'
 import { messageOf } from '../../base/errors.ts'
 import { sourceOf } from '../../ledger/source.ts'
 import { ARTIFACT_ROWS_SHOWN, FILE_LISTS_KEPT_MAX, UI_READ_MS, VERSION_METRICS_SHOWN } from '../limits.ts'

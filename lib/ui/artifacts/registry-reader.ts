@@ -6,7 +6,7 @@
  */
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Descriptor } from '../../artifact/core-manifest.ts'
+import type { Descriptor } from '../../artifact/oci/core-manifest.ts'
 import { UNNUMBERED } from '../../artifact/core-names.ts'
 import { storeOf } from '../../artifact/index.ts'
 import { REGISTRY_FILE } from '../../artifact/registry-file.ts'

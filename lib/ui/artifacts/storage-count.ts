@@ -6,9 +6,9 @@
  * that they shared with later versions is dated by the file system.
  */
 import { statSync } from 'node:fs'
-import { parseManifest } from '../../artifact/core-manifest.ts'
+import { parseManifest } from '../../artifact/oci/core-manifest.ts'
 import { contentPath } from '../../artifact/index.ts'
-import { blobOf } from '../../artifact/manifests.ts'
+import { blobOf } from '../../artifact/oci/manifests.ts'
 import { RankzeroError } from '../../base/errors.ts'
 import { contentOfAsset } from '../../record/index.ts'
 import type { Catalog, Entry } from './core-catalog.ts'
@@ -139,7 +139,7 @@ export class StorageCount {
     return waiting
   }
 
-  /** `report` in artifact/sweep.ts writes these lines. */
+  /** `report` in artifact/retention/sweep.ts writes these lines. */
   #addFreed({ history, entries }: Catalog): void {
     for (const { what, subject, detail, at } of history) {
       const [, digest = '', bytes] = /(?:sha256:(\w+))?, (\d+) bytes$/.exec(detail) ?? []

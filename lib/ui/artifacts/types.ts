@@ -1,5 +1,5 @@
 /** What the page asks about artifacts, and what it gets. Times are ms since the epoch, sizes are bytes. */
-import type { Storage } from '../../artifact/core-storage.ts'
+import type { Storage } from '../../artifact/retention/core-storage.ts'
 
 /** `GET api/artifacts?show=…&of=…` */
 export interface ArtifactsAsked<Show extends keyof ArtifactAnswers = keyof ArtifactAnswers> {

@@ -1,4 +1,4 @@
-/** lib/artifact/sharing.ts in the simulator, which has one user and no store. */
+/** lib/artifact/store/sharing.ts in the simulator, which has one user and no store. */
 export const makeShared = (): void => {}
 export const modesOf = (): object => ({ group: 0, directory: 0o700, file: 0o600, content: 0o600 })
 

@@ -1,4 +1,4 @@
-"""The directory `.assets` and its permissions. lib/artifact/sharing.ts explains the rules."""
+"""The directory `.assets` and its permissions. lib/artifact/store/sharing.ts explains the rules."""
 import os
 import stat
 from contextlib import suppress

@@ -1,4 +1,4 @@
-"""Copies files into a snapshot, once for all ranks. lib/artifact/snapshot-copy.ts is the same for Node.
+"""Copies files into a snapshot, once for all ranks. lib/artifact/store/snapshot-copy.ts is the same for Node.
 
 Ranks coordinate through hard links, which are atomic on NFS and independent of PIDs. Each rank writes only
 its own inode and publishes it when complete, so a rank that stalls or dies cannot corrupt another's copy.

@@ -1,6 +1,6 @@
 /** All artifacts of the directory: how the store has grown, who needs its bytes, and the names. */
 import type { JSX } from 'preact'
-import type { Storage } from '../../../artifact/core-storage.ts'
+import type { Storage } from '../../../artifact/retention/core-storage.ts'
 import { ARTIFACT_ROWS_SHOWN } from '../../limits.ts'
 import { GROUPINGS } from '../../artifacts/core-usage.ts'
 import {

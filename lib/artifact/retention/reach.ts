@@ -3,11 +3,11 @@
  *
  * Manifests never change, so each is read once, however many versions share it.
  */
-import { RankzeroError } from '../base/errors.ts'
-import { parseManifest, type Descriptor, type Manifest } from './core-manifest.ts'
-import { blobOf } from './manifests.ts'
-import type { RegistryFile } from './registry-file.ts'
-import type { Version } from './types.ts'
+import { RankzeroError } from '../../base/errors.ts'
+import { parseManifest, type Descriptor, type Manifest } from '../oci/core-manifest.ts'
+import { blobOf } from '../oci/manifests.ts'
+import type { RegistryFile } from '../registry-file.ts'
+import type { Version } from '../types.ts'
 
 export interface Needs {
   now: number

@@ -4,9 +4,9 @@
  */
 import { existsSync, lstatSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { wallMs } from '../base/clock.ts'
-import { SNAPSHOT_DIGEST_MS } from './limits.ts'
-import { INVENTORY, snapshotsOf } from './snapshot.ts'
+import { wallMs } from '../../base/clock.ts'
+import { SNAPSHOT_DIGEST_MS } from '../limits.ts'
+import { INVENTORY, snapshotsOf } from '../snapshot.ts'
 
 export interface Leftover {
   /** `unfinished`: its process has not returned from the call. `result`: it has been stored. */

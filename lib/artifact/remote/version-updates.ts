@@ -1,7 +1,7 @@
 /** The versions of a run in a bucket, for `wait()` in ranks that cannot see the run's status.json. */
 import { mkdirSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { replaceFile } from '../base/temporary.ts'
+import { replaceFile } from '../../base/temporary.ts'
 
 export const versionUpdatesPath = (dir: string): string =>
   join(dirname(dir), '.versions', `${basename(dir)}.json`)

@@ -6,11 +6,11 @@
  */
 import { existsSync, lstatSync, readdirSync, rmSync, symlinkSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
-import { errnoOf } from '../base/errors.ts'
-import { replaceFile } from '../base/temporary.ts'
+import { errnoOf } from '../../base/errors.ts'
+import { replaceFile } from '../../base/temporary.ts'
 import { INDEX_TYPE, LAYOUT, type Descriptor } from './core-manifest.ts'
 import { nameAnnotations } from './core-oci-name.ts'
-import { makeDirectories, modesOf } from './sharing.ts'
+import { makeDirectories, modesOf } from '../store/sharing.ts'
 
 const blobsOf = (store: string): string => join(store, 'blobs', 'sha256')
 

@@ -10,17 +10,17 @@
  */
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Rule } from '../config/core-rules.ts'
-import { GC_GRACE_MS } from './limits.ts'
-import { noteUnneeded, setMetrics, tell } from './changes.ts'
+import type { Rule } from '../../config/core-rules.ts'
+import { GC_GRACE_MS } from '../limits.ts'
+import { noteUnneeded, setMetrics, tell } from '../changes.ts'
 import { judge, type Verdict } from './core-retention.ts'
-import { storeOf } from './index.ts'
-import { unlinkDangling } from './layout.ts'
+import { storeOf } from '../index.ts'
+import { unlinkDangling } from '../oci/layout.ts'
 import { Reach } from './reach.ts'
-import type { RegistryFile } from './registry-file.ts'
+import type { RegistryFile } from '../registry-file.ts'
 import { recover, sweep, type Contents, type SweepOptions } from './sweep.ts'
-import type { MetricsUpdate, Version } from './types.ts'
-import { versionsWhere } from './version-rows.ts'
+import type { MetricsUpdate, Version } from '../types.ts'
+import { versionsWhere } from '../version-rows.ts'
 
 export interface GcOptions extends SweepOptions {
   rules: readonly Rule[]

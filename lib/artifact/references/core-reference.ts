@@ -4,8 +4,8 @@
  * The path of a listed file begins with the last part of the URI that was listed: `s3://b/digits` has
  * `digits/train/1.png`. So the files of a version tell what to list again, and added files are found too.
  */
-import type { PartFile } from '../record/artifact.ts'
-import { whyNoPath } from './core-files.ts'
+import type { PartFile } from '../../record/artifact.ts'
+import { whyNoPath } from '../core-files.ts'
 
 export type ReferredFile = PartFile & { uri: string }
 

@@ -9,13 +9,13 @@ import {
   rmSync, statfsSync, statSync, writeFileSync, type BigIntStats,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { monotonicMs, sleepSync } from '../base/clock.ts'
-import { errnoOf } from '../base/errors.ts'
-import { openPlain } from '../base/files.ts'
+import { monotonicMs, sleepSync } from '../../base/clock.ts'
+import { errnoOf } from '../../base/errors.ts'
+import { openPlain } from '../../base/files.ts'
 import {
   ASSET_CHUNK_BYTES, SNAPSHOT_CHECK_BYTES, SNAPSHOT_POLL_MS, SNAPSHOT_RESERVE_BYTES, SNAPSHOT_STALL_MS,
-} from './limits.ts'
-import type { InventoryFile } from '../record/artifact.ts'
+} from '../limits.ts'
+import type { InventoryFile } from '../../record/artifact.ts'
 import { createFile, modesOf } from './sharing.ts'
 
 export interface Source { file: string; facts: BigIntStats; entry: InventoryFile }

@@ -10,10 +10,10 @@ import {
   closeSync, existsSync, fstatSync, readSync, rmSync, statSync, utimesSync, type BigIntStats,
 } from 'node:fs'
 import { join } from 'node:path'
-import { wallMs } from '../base/clock.ts'
-import { openPlain, readPlain } from '../base/files.ts'
-import { ASSET_CHUNK_BYTES, STAMP_FROM_BYTES, STAMP_SETTLED_MS, STAMP_VALID_MS } from './limits.ts'
-import { replaceFile } from '../base/temporary.ts'
+import { wallMs } from '../../base/clock.ts'
+import { openPlain, readPlain } from '../../base/files.ts'
+import { ASSET_CHUNK_BYTES, STAMP_FROM_BYTES, STAMP_SETTLED_MS, STAMP_VALID_MS } from '../limits.ts'
+import { replaceFile } from '../../base/temporary.ts'
 import { modesOf } from './sharing.ts'
 
 export interface Content {

@@ -6,16 +6,16 @@
  */
 import { readdirSync, renameSync, rmSync, statSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
-import { errnoOf } from '../base/errors.ts'
-import { GC_BATCH } from './limits.ts'
-import { tell } from './changes.ts'
-import { storeOf } from './index.ts'
-import { removeLaidOut } from './laid-out.ts'
-import { unlinkBlob } from './layout.ts'
+import { errnoOf } from '../../base/errors.ts'
+import { GC_BATCH } from '../limits.ts'
+import { tell } from '../changes.ts'
+import { storeOf } from '../index.ts'
+import { removeLaidOut } from '../store/laid-out.ts'
+import { unlinkBlob } from '../oci/layout.ts'
 import type { Needs, Reach } from './reach.ts'
-import type { RegistryFile } from './registry-file.ts'
-import { removeStamp, stampedAt } from './usage.ts'
-import { versionsWhere } from './version-rows.ts'
+import type { RegistryFile } from '../registry-file.ts'
+import { removeStamp, stampedAt } from '../store/usage.ts'
+import { versionsWhere } from '../version-rows.ts'
 
 export interface SweepOptions extends Needs {
   /** ms that contents stay after nothing needs them. */

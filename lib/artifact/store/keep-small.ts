@@ -5,8 +5,8 @@
 import { createHash } from 'node:crypto'
 import { closeSync, fsyncSync, openSync } from 'node:fs'
 import { open, readFile, rename, rm } from 'node:fs/promises'
-import { temporaryPath } from '../base/temporary.ts'
-import { contentPath, makeStore, renew, type Content } from './index.ts'
+import { temporaryPath } from '../../base/temporary.ts'
+import { contentPath, makeStore, renew, type Content } from '../index.ts'
 import { modesOf } from './sharing.ts'
 
 /** In order. Nothing of it is to be larger than memory has room for, all together. @throws as keep. */

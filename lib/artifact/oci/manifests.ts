@@ -3,10 +3,10 @@
  */
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { messageOf, RankzeroError } from '../base/errors.ts'
-import type { ArtifactFile } from './core-files.ts'
+import { messageOf, RankzeroError } from '../../base/errors.ts'
+import type { ArtifactFile } from '../core-files.ts'
 import { describeVersion, parseManifest, type Descriptor } from './core-manifest.ts'
-import { contentPath, keep } from './index.ts'
+import { contentPath, keep } from '../index.ts'
 
 export function storeManifest(parent: string, files: readonly ArtifactFile[], facts: object): Descriptor {
   const { blobs, manifest } = describeVersion(files, facts)

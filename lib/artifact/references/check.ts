@@ -1,10 +1,10 @@
 /** Compares what is behind references now with what was recorded when a run logged or read them. */
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { messageOf } from '../base/errors.ts'
-import type { PartFile, ReferenceRead } from '../record/artifact.ts'
+import { messageOf } from '../../base/errors.ts'
+import type { PartFile, ReferenceRead } from '../../record/artifact.ts'
 import { changesOf, isComparable, rootOf, type Changes, type ReferredFile } from './core-reference.ts'
-import { contentPath, isThere } from './index.ts'
+import { contentPath, isThere } from '../index.ts'
 import { listReference } from './reference.ts'
 
 export interface Checked extends Changes {

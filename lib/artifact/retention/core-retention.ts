@@ -4,10 +4,10 @@
  * In: versions, rules, the time, and who needs what. Out: for each version the reasons that keep it, or the
  * rule that lets it go. A name without a rule keeps all its versions. Each project is judged on its own.
  */
-import type { Rule } from '../config/core-rules.ts'
-import { RankzeroError } from '../base/errors.ts'
-import { collectionOf } from './core-projects.ts'
-import type { Version } from './types.ts'
+import type { Rule } from '../../config/core-rules.ts'
+import { RankzeroError } from '../../base/errors.ts'
+import { collectionOf } from '../core-projects.ts'
+import type { Version } from '../types.ts'
 
 export interface Verdict {
   version: Version

@@ -3,16 +3,16 @@
  * A version is known by the digest of its manifest. Processes may bring indexes in any order, so nothing here
  * concludes anything from a version that an index lacks, except in a registry of an earlier release.
  */
-import type { SqlRow } from '../ledger/sqlite.ts'
-import { moveAlias, tell } from './changes.ts'
-import { digestOfFiles } from './core-files.ts'
-import type { Descriptor } from './core-manifest.ts'
-import { digestIn, UNNUMBERED } from './core-names.ts'
-import { filesIn } from './manifests.ts'
-import type { RegistryFile } from './registry-file.ts'
-import { auditLineOf, byAge, hexOf, idOf, idsOf, type Entry, type RemoteIndex } from './remote/core-index.ts'
-import type { Version } from './types.ts'
-import { aliasedBy, nextNumber } from './version-rows.ts'
+import type { SqlRow } from '../../ledger/sqlite.ts'
+import { moveAlias, tell } from '../changes.ts'
+import { digestOfFiles } from '../core-files.ts'
+import type { Descriptor } from '../oci/core-manifest.ts'
+import { digestIn, UNNUMBERED } from '../core-names.ts'
+import { filesIn } from '../oci/manifests.ts'
+import type { RegistryFile } from '../registry-file.ts'
+import { auditLineOf, byAge, hexOf, idOf, idsOf, type Entry, type RemoteIndex } from './core-index.ts'
+import type { Version } from '../types.ts'
+import { aliasedBy, nextNumber } from '../version-rows.ts'
 
 type Numbered = Pick<Version, 'name' | 'project' | 'version' | 'digest' | 'at'>
 

@@ -6,10 +6,10 @@
  */
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { storeOf } from './index.ts'
+import { storeOf } from '../index.ts'
 import { Reach, type Needs } from './reach.ts'
-import type { RegistryFile } from './registry-file.ts'
-import { stampedAt } from './usage.ts'
+import type { RegistryFile } from '../registry-file.ts'
+import { stampedAt } from '../store/usage.ts'
 
 /** Digests with sizes. `before`: what is newer may be named soon. */
 export function straysIn(file: RegistryFile, needs: Needs, before: number): Map<string, number> {

@@ -1,7 +1,7 @@
 /** Names in `index.json`, where OCI allows only ASCII letters and digits with single separators. */
 import { createHash } from 'node:crypto'
 import { REFERENCE_NAME } from './core-manifest.ts'
-import { OCI_NAME_HASH_CHARS } from './limits.ts'
+import { OCI_NAME_HASH_CHARS } from '../limits.ts'
 
 const ORIGINAL = 'org.rankzero.reference'
 const VALID = /^[a-z\d]+(?:(?:[-._:@+/]|--)[a-z\d]+)*$/i

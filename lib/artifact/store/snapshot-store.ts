@@ -10,14 +10,14 @@ import {
 } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
-import { errnoOf } from '../base/errors.ts'
-import { ARTIFACT_SMALL_BYTES, ASSET_CHUNK_BYTES } from './limits.ts'
-import type { Inventory, InventoryFile } from '../record/artifact.ts'
-import { replaceFile, temporaryPath } from '../base/temporary.ts'
-import { contentPath, keep, renew, storeOf, type Content } from './index.ts'
+import { errnoOf } from '../../base/errors.ts'
+import { ARTIFACT_SMALL_BYTES, ASSET_CHUNK_BYTES } from '../limits.ts'
+import type { Inventory, InventoryFile } from '../../record/artifact.ts'
+import { replaceFile, temporaryPath } from '../../base/temporary.ts'
+import { contentPath, keep, renew, storeOf, type Content } from '../index.ts'
 import { modesOf } from './sharing.ts'
 import { keyOf } from './snapshot-copy.ts'
-import { INVENTORY, snapshotsOf } from './snapshot.ts'
+import { INVENTORY, snapshotsOf } from '../snapshot.ts'
 
 export interface Copy {
   file: string

@@ -1,7 +1,7 @@
 /** Finds the files below a path that was logged. */
 import { lstatSync, readdirSync, statSync, type BigIntStats } from 'node:fs'
 import { basename, join } from 'node:path'
-import { errnoOf } from '../base/errors.ts'
+import { errnoOf } from '../../base/errors.ts'
 
 export interface Found { name: string; file: string; facts: BigIntStats }
 

@@ -12,11 +12,11 @@ import {
   rmdirSync, rmSync, writeSync,
 } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
-import { ASSET_CHUNK_BYTES } from './limits.ts'
-import { isTemporary, removeAbandoned, temporaryPath } from '../base/temporary.ts'
-import { bytesOf, whyNoPath, type ArtifactFile } from './core-files.ts'
-import { contentPath, isThere, storeOf, type Content } from './index.ts'
+import { errnoOf, messageOf, RankzeroError } from '../../base/errors.ts'
+import { ASSET_CHUNK_BYTES } from '../limits.ts'
+import { isTemporary, removeAbandoned, temporaryPath } from '../../base/temporary.ts'
+import { bytesOf, whyNoPath, type ArtifactFile } from '../core-files.ts'
+import { contentPath, isThere, storeOf, type Content } from '../index.ts'
 import { removeStamp, REPAIR } from './usage.ts'
 
 export interface LaidOut {

@@ -10,8 +10,8 @@ import {
   openSync, statSync, type Stats,
 } from 'node:fs'
 import { dirname } from 'node:path'
-import { errnoOf } from '../base/errors.ts'
-import { whyNotOurs } from '../base/files.ts'
+import { errnoOf } from '../../base/errors.ts'
+import { whyNotOurs } from '../../base/files.ts'
 
 const [SETGID, STICKY, GROUP_WRITE, OTHER_WRITE] = [0o2000, 0o1000, 0o020, 0o002]
 

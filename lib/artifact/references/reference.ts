@@ -6,11 +6,11 @@
  */
 import { statSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { messageOf, RankzeroError } from '../base/errors.ts'
-import { REFERENCE_FILES_MAX, REFERENCE_FILE_BYTES } from './limits.ts'
+import { messageOf, RankzeroError } from '../../base/errors.ts'
+import { REFERENCE_FILES_MAX, REFERENCE_FILE_BYTES } from '../limits.ts'
 import { pathBelow, type ReferredFile } from './core-reference.ts'
-import { digestOf } from './index.ts'
-import { filesOf } from './walk.ts'
+import { digestOf } from '../index.ts'
+import { filesOf } from '../store/walk.ts'
 
 export interface ListOptions {
   /** Local files are read for their SHA-256. */
@@ -64,7 +64,7 @@ async function* objects(root: string): AsyncGenerator<Entry> {
   const [, name, key = ''] = /^s3:\/\/([^/]+)(?:\/(.*))?$/s.exec(root) ?? []
   if (name === undefined) throw new Error('only s3:// and file: references can be listed')
   if (key.includes('?versionId=')) throw new Error('references to a specific object version cannot be listed')
-  const { openBucket } = await import('../s3/index.ts')
+  const { openBucket } = await import('../../s3/index.ts')
   const bucket = openBucket(name, process.env)
   try {
     const one = key === asDirectory(key) ? null : await bucket.head(key)

@@ -6,9 +6,9 @@
  * files than the one before shares most of its manifests with it.
  */
 import { createHash } from 'node:crypto'
-import { RankzeroError } from '../base/errors.ts'
-import { MANIFEST_BYTES_MAX } from './limits.ts'
-import { whyNoPath, type ArtifactFile } from './core-files.ts'
+import { RankzeroError } from '../../base/errors.ts'
+import { MANIFEST_BYTES_MAX } from '../limits.ts'
+import { whyNoPath, type ArtifactFile } from '../core-files.ts'
 
 const ARTIFACT_TYPE = 'application/vnd.rankzero.artifact.v1+json'
 const MANIFEST_TYPE = 'application/vnd.oci.image.manifest.v1+json'
