@@ -10,8 +10,8 @@ const ENTRIES = [
   'index', 'read', 'launch', 'cli/drill/trainer',
   // What tests and benchmarks use in processes of their own.
   'agent/index', 'aggregator/commit', 'artifact/registry', 'state/index', 'aggregator/intake', 'journal/index',
-  'journal/process', 'launch/console/pipes', 'ledger/index', 'ledger/ledger', 'ledger/lockdb', 'daemon/spawn',
-  'indexer/index', 's3/index', 'transport/index', 'ui/model/core-frame', 'wire/index',
+  'journal/process', 'launch/console/pipes', 'ledger/index', 'ledger/ledger', 'ledger/lockdb',
+  'daemon/spawn', 'indexer/index', 's3/index', 'transport/index', 'ui/model/core-frame', 'wire/index',
   'agent/limits', 'base/limits', 'daemon/limits', 'indexer/limits', 'state/limits',
 ]
 // Segments use a few functions of hyparquet, which as packages would load a dozen modules.

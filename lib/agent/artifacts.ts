@@ -6,7 +6,8 @@
  * Hashing is done here and not in trainers, which must not wait; and by a process of low priority
  * (artifact/storer.ts), since this one must not wait either.
  * Invariants: the end of a worker comes after all that it logged, as long as files are being read; what is
- * left after that is found in the ledger by the head (aggregator/artifacts/versions.ts), so nothing is kept here.
+ * left after that is found in the ledger by the head (aggregator/artifacts/versions.ts), so nothing is kept
+ * here.
  */
 import type { Storer } from '../artifact/storer.ts'
 import { ARTIFACT_SILENCE_MS } from '../artifact/limits.ts'

@@ -23,7 +23,10 @@ export type LoggedClaim =
 export type JobLine =
   LoggedClaim | JobRun | (Extract<JobEvent, { trained: string } | { decided: string }> & { launch: string })
 
-/** A rank of a launch with undeclared nodes, or the run that its supervisor has found (launch/selection/peers.ts). */
+/**
+ * A rank of a launch with undeclared nodes, or the run that its supervisor has found
+ * (launch/selection/peers.ts).
+ */
 export type NodeLine =
   ((NodeClaim & { at: number }) | { run: string; isSameHost: boolean }) & { launch: string }
 export const nodesScope = (mark: string): string => `${mark} nodes`

@@ -18,7 +18,9 @@ import { resumeDir } from '../lock/resume.ts'
 import { isSupervised, readFacts, withoutEndedRun } from '../logger/facts.ts'
 import { identify } from '../rank/index.ts'
 import { callsLauncher, launcherOf, startsRemote, torchNodesOf } from './core-command.ts'
-import { announceResume, attachedVariable, attachJob, commandSignature, type Attached } from './selection/attach.ts'
+import {
+  announceResume, attachedVariable, attachJob, commandSignature, type Attached,
+} from './selection/attach.ts'
 import { statusOf } from './core-outcome.ts'
 import { partOf, slurmNodes, type Part } from './selection/core-part.ts'
 import type { DaemonPlace } from './daemons.ts'

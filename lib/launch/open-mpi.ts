@@ -1,7 +1,7 @@
 /**
  * Open MPI passes only `OMPI_*` variables to ranks on other hosts, so COMMAND gets copies of ours under that
- * prefix, and the ranks restore them (logger/selection/open-mpi.ts). Adding `-x` would not do: mpirun refuses it if the
- * site sets `mca_base_env_list`.
+ * prefix, and the ranks restore them (logger/selection/open-mpi.ts). Adding `-x` would not do: mpirun
+ * refuses it if the site sets `mca_base_env_list`.
  */
 import { withoutSecrets } from '../record/secrets.ts'
 import { holdsSecret } from './command.ts'

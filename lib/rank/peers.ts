@@ -1,7 +1,8 @@
 /**
  * Recognizes a launch that spans nodes, each of which may have a supervisor that knows no other. Pure.
  *
- * Such a node is a peer if rank 0 is elsewhere. Its supervisor joins the run of rank 0 (launch/selection/peers.ts).
+ * Such a node is a peer if rank 0 is elsewhere. Its supervisor joins the run of rank 0
+ * (launch/selection/peers.ts).
  */
 import { masterOf } from './claim.ts'
 import { trialBase } from './job.ts'

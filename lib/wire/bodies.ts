@@ -117,7 +117,10 @@ const hello = z.object({
   instances: z.array(helloInstance),
   /** Of a relay, with no instances: WELCOME follows when the decision is durable. */
   decision: z.optional(decisionSchema),
-  /** An undeclared node asks for the run of its launch (aggregator/selection/core-offer.ts). Durations are in ms. */
+  /**
+   * An undeclared node asks for the run of its launch (aggregator/selection/core-offer.ts).
+   * Durations are in ms.
+   */
   peer: z.optional(z.object({ job: text, seat: whole, ranks: whole, startedAgo: span, endedAgo: span })),
 })
 

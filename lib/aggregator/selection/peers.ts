@@ -1,4 +1,7 @@
-/** Tells the undeclared nodes of a launch which run it has (launch/selection/peers.ts). They then join as usual. */
+/**
+ * Tells the undeclared nodes of a launch which run it has (launch/selection/peers.ts). They then join as
+ * usual.
+ */
 import { signpostPorts } from '../../agent/discovery/core-signpost.ts'
 import { messageOf } from '../../base/errors.ts'
 import { isRunning } from '../../base/platform.ts'

@@ -1,4 +1,7 @@
-/** Looks for the run of a launch's rank 0 until it is found, for a peer's supervisor (launch/selection/peers.ts). */
+/**
+ * Looks for the run of a launch's rank 0 until it is found, for a peer's supervisor
+ * (launch/selection/peers.ts).
+ */
 import { hostname } from 'node:os'
 import { basename, dirname } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'

@@ -118,7 +118,10 @@ async function answer(argv: readonly string[]): Promise<object> {
   return Array.isArray(request) ? followHead(request, search) : findHead({ ...search, launch: request })
 }
 
-/** The ranks of a peer (logger/selection/peers.ts) must get the answer of the head's, so they ask under its ID. */
+/**
+ * The ranks of a peer (logger/selection/peers.ts) must get the answer of the head's, so they ask under its
+ * ID.
+ */
 async function attachAsHead(flags: Flags): Promise<Partial<Attached>> {
   const { RANKZERO_PEER_OF: head, RANKZERO_MEETING: own } = process.env
   if (head === undefined || meetingOf(flags) !== own) return attachCaller(flags)

@@ -2,7 +2,8 @@
  * Joins the supervisors of a job that has not declared its nodes, such as `bash train.sh` on each.
  *
  * Each has opened a run before its ranks report their launch (rank/peers.ts). The one with rank 0 offers its
- * run under the launch's rendezvous ID (aggregator/selection/peers.ts). The others look for it, and become its guests.
+ * run under the launch's rendezvous ID (aggregator/selection/peers.ts). The others look for it, and become
+ * its guests.
  */
 import { join } from 'node:path'
 import { HEAD_WARNING_MS, RECONNECT_MS_MAX } from '../../agent/limits.ts'

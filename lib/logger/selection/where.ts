@@ -2,7 +2,9 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
 import { isMainThread, threadId } from 'node:worker_threads'
-import { addToJobLog, jobRunsPath, readJobLog, type JobLine, type LoggedClaim } from '../../journal/job-runs.ts'
+import {
+  addToJobLog, jobRunsPath, readJobLog, type JobLine, type LoggedClaim,
+} from '../../journal/job-runs.ts'
 import { isRunning } from '../../journal/process.ts'
 import {
   ARGUMENT, commandDigests, describeProgram, identify, isAlone, isSeparateFrom, laterMeeting, launchedBy,

@@ -34,7 +34,9 @@ REPORTED = set()
 
 
 def tell_supervisor(check, reason):
-    """Leaves a file for lib/launch/console/load-failures.ts. Raises FileExistsError if another process has done so.
+    """Leaves a file for lib/launch/console/load-failures.ts.
+
+    Raises FileExistsError if another process has done so.
 
     It is not in RANKZERO_SHM_DIR, which may be on a disk that hangs.
     """

@@ -1,4 +1,7 @@
-"""Restores the variables that `rankzero run` passes through Open MPI. A port of lib/logger/selection/open-mpi.ts."""
+"""Restores the variables that `rankzero run` passes through Open MPI.
+
+A port of lib/logger/selection/open-mpi.ts.
+"""
 
 from typing import MutableMapping
 

@@ -1,4 +1,6 @@
-"""Asks which stored run this process continues, and after which step. A port of lib/logger/selection/attach.ts.
+"""Asks which stored run this process continues, and after which step.
+
+A port of lib/logger/selection/attach.ts.
 
 The `rankzero attach` command decides, once for all ranks of a launch. Jobs that resume nothing never call it.
 """

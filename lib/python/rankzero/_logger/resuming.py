@@ -1,4 +1,7 @@
-"""Validates `resume`, as lib/logger/selection/resuming.ts does, and rewinds runs for the framework integrations."""
+"""Validates `resume`, and rewinds runs for the framework integrations.
+
+The validation is that of lib/logger/selection/resuming.ts.
+"""
 
 from typing import Any, Dict, Mapping, Optional
 from weakref import WeakSet

@@ -1,4 +1,6 @@
-"""Converts arrays, tensors and nested lists to 8-bit pixels. lib/logger/assets/png.ts maps values the same way.
+"""Converts arrays, tensors and nested lists to 8-bit pixels.
+
+lib/logger/assets/png.ts maps values the same way.
 
 NumPy is used when the process has imported it. Without it, the same result is computed from lists.
 """

@@ -1,4 +1,6 @@
-"""Converts data frames, rows, columns and CSV files to CSV, with the same bytes as lib/logger/assets/tabular.ts.
+"""Converts data frames, rows, columns and CSV files to CSV.
+
+It writes the same bytes as lib/logger/assets/tabular.ts.
 
 pandas, polars and NumPy are never imported. Text that a spreadsheet would run as a formula stays text.
 """
