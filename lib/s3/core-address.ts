@@ -15,8 +15,6 @@ export interface Endpoint {
   isVirtual: boolean | null
 }
 
-export const isS3Uri = (text: string): boolean => /^s3:\/\//i.test(text)
-
 /** As in the AWS CLI, `%`, `?` and `#` are ordinary characters of a key. @throws RankzeroError USAGE. */
 export function parseS3Uri(uri: string): S3Address {
   const [, bucket, key = ''] = /^s3:\/\/([a-z0-9][\w.-]{0,254})(?:\/(.*))?$/is.exec(uri) ?? []

@@ -16,7 +16,7 @@ import { elementsOf, textOf } from './core-xml.ts'
 import { checksumOf, putInParts } from './multipart.ts'
 import type { ObjectStore, Part, Payload, S3Object, Written } from './object-store.ts'
 
-export { isS3Uri, parseS3Uri, type S3Address } from './core-address.ts'
+export { parseS3Uri, type S3Address } from './core-address.ts'
 export { S3Error } from './core-error.ts'
 export type { Payload, S3Object, Written }
 

@@ -6,14 +6,13 @@
  */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { Oracle } from '../../lib/cli/drill/core-oracle.ts'
 import { stepsOf, timesOf, type WorkerTimes } from '../../lib/cli/drill/papers.ts'
 import { processesOf } from '../../lib/cli/drill/processes.ts'
 import type { RunStatus } from '../../lib/record/run-status.ts'
 import type { Audit } from '../../lib/state/types.ts'
 import { sleep, until } from '../scenario/harness.ts'
 import { csvLines } from './csv.ts'
-import { checkRows } from './rows.ts'
+import { checkRows, RowOracle } from './rows.ts'
 import type { World } from './world.ts'
 
 export interface Latency {
@@ -63,7 +62,7 @@ export async function judge(world: World, { mayLose, agentAway }: Judging): Prom
   const problems: string[] = []
   const { workers, metrics } = world.options
   await ending(world, problems)
-  const oracle = new Oracle(metrics)
+  const oracle = new RowOracle(metrics)
   for (let rank = 0; rank < workers; rank++) oracle.told(rank, stepsOf(world.root, rank))
   const points = await exported(world, 'points', '--points')
   for await (const [metric, step, rank, value] of csvLines(points)) {

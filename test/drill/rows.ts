@@ -1,5 +1,6 @@
 /** Merged rows, computed again from their definitions and from nothing that the product computed. */
-import { nameOf, valueOf, type Oracle } from '../../lib/cli/drill/core-oracle.ts'
+import assert from 'node:assert/strict'
+import { nameOf, Oracle, valueOf } from '../../lib/cli/drill/core-oracle.ts'
 import { csvLines } from './csv.ts'
 
 const RELATIVE_ERROR_MAX = 1e-12
@@ -7,9 +8,33 @@ const RELATIVE_ERROR_MAX = 1e-12
 export interface RowCheck { rows: number; problems: string[] }
 
 const PROBLEMS_MAX = 3
+const RANKS_MAX = 31
+
+/** Also knows the ranks of each row. */
+export class RowOracle extends Oracle {
+  /** By metric and step, one bit per rank. */
+  readonly #ranks = new Map<string, number[]>()
+  rowsExpected = 0
+
+  override point(metric: string, step: number, rank: number, value: number): void {
+    super.point(metric, step, rank, value)
+    assert(rank < RANKS_MAX, `a drill has at most ${RANKS_MAX} ranks`)
+    const steps = this.#ranks.get(metric) ?? []
+    this.#ranks.set(metric, steps)
+    if (steps[step] === undefined) this.rowsExpected++
+    steps[step] = (steps[step] ?? 0) | (1 << rank)
+  }
+
+  ranksAt(step: number, metric: number): number[] {
+    const bits = this.#ranks.get(nameOf(metric))?.[step] ?? 0
+    const ranks = []
+    for (let rank = 0; bits >> rank !== 0; rank++) if ((bits >> rank) & 1) ranks.push(rank)
+    return ranks
+  }
+}
 
 /** Compares `export --format csv` with what the ranks that came out must give, in rank order. */
-export async function checkRows(path: string, oracle: Oracle, metrics: number): Promise<RowCheck> {
+export async function checkRows(path: string, oracle: RowOracle, metrics: number): Promise<RowCheck> {
   const problems: string[] = []
   let rows = 0
   const numbers = new Map(Array.from({ length: metrics }, (_, metric) => [nameOf(metric), metric]))
@@ -21,7 +46,7 @@ export async function checkRows(path: string, oracle: Oracle, metrics: number): 
     const why = whyWrong(row, rest.map(Number), step, metric, oracle.ranksAt(step, metric))
     if (why !== null && problems.length < PROBLEMS_MAX) problems.push(`row ${name} ${step}: ${why}`)
   }
-  const expected = oracle.rowsExpected()
+  const expected = oracle.rowsExpected
   if (rows !== expected) problems.push(`${rows} rows instead of ${expected}`)
   return { rows, problems }
 }

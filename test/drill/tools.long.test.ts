@@ -8,7 +8,7 @@ import { planOf } from '../../lib/cli/drill/core-plan.ts'
 import { Times } from '../../lib/cli/drill/core-times.ts'
 import { DRILL_QUIET_MS } from '../../lib/cli/drill/core-limits.ts'
 import { DRILLS, GROUPS } from './drills.ts'
-import { checkRows } from './rows.ts'
+import { checkRows, RowOracle } from './rows.ts'
 import { flatnessOf, type Sample } from './samples.ts'
 
 const place = mkdtempSync(join(tmpdir(), 'rz-drill-'))
@@ -73,7 +73,7 @@ describe('rows', () => {
     ['with another rank at the minimum', right.with(8, 1 - low), 1],
     ['not sealed', right.with(17, false), 1],
   ])('%s', async (_, row, complaints) => {
-    const oracle = new Oracle(1)
+    const oracle = new RowOracle(1)
     for (const rank of [0, 1]) oracle.point('drill/0', 0, rank, valueOf(rank, 0, 0))
     const path = join(place, 'rows.csv')
     writeFileSync(path, `${HEAD}\n${row.join(',')}\n`)
@@ -82,7 +82,7 @@ describe('rows', () => {
   })
 
   test('are all there', async () => {
-    const oracle = new Oracle(1)
+    const oracle = new RowOracle(1)
     oracle.point('drill/0', 7, 0, valueOf(0, 7, 0))
     const path = join(place, 'none.csv')
     writeFileSync(path, `${HEAD}\n`)

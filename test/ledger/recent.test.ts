@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { observed } from '../../lib/ledger/prefix.ts'
 import { withRecentEntries } from '../../lib/ledger/recent.ts'
 import { randomRun } from '../derived/random-run.ts'
 import { MemoryLedger } from '../state/desk.ts'
+import { observed } from './observed.ts'
 
 it('returns the entries of a growing ledger, whatever fits into memory', () => {
   const entries = randomRun(1)

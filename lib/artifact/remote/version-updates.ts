@@ -1,4 +1,7 @@
-/** The versions of a run in a bucket, for `wait()` in ranks that cannot see the run's status.json. */
+/**
+ * The versions of a run in a bucket, for `wait()` in ranks that cannot see the run's status.json.
+ * Only clients of earlier releases read this file. It stays because releases may be mixed in one job.
+ */
 import { mkdirSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { replaceFile } from '../../base/temporary.ts'

@@ -5,7 +5,6 @@
  * doubled, changed or invented. A step counts once per rank, whichever life of it logged it.
  * Invariant: a worker that is killed may have logged one step more than it could write down, none else may.
  */
-import { greatest } from '../../base/extremes.ts'
 
 /** One bit per metric in a byte per step. */
 export const METRICS_MAX = 8
@@ -79,24 +78,6 @@ export class Oracle {
       this.#show(`${metric} of rank ${rank} at step ${step} is duplicated`)
     }
     seen[step]! |= bit
-  }
-
-  /** Ranks that logged `step`, as far as it came out. */
-  ranksAt(step: number, metric: number): number[] {
-    return [...this.#ranks].filter(([, { seen }]) => ((seen[step] ?? 0) >> metric & 1) === 1)
-      .map(([rank]) => rank).sort((a, b) => a - b)
-  }
-
-  /** Different (metric, step) that came out of any rank. */
-  rowsExpected(): number {
-    const longest = greatest([...this.#ranks.values()].map(({ seen }) => seen.length), 0)
-    let rows = 0
-    for (let step = 0; step < longest; step++) {
-      let bits = 0
-      for (const { seen } of this.#ranks.values()) bits |= seen[step] ?? 0
-      rows += bitsOf(bits)
-    }
-    return rows
   }
 
   /** `kills`: how often each rank was killed. */
