@@ -40,6 +40,7 @@ export class Reporter {
       backends,
       clock,
       openedAt,
+      isMultiNode: run.isMultiNode,
       context: () => this.#context(),
       shown: (status) => election.uploader?.withBacklog(status) ?? status,
       describe: (status) => sources.files.describe(parts.versions.describe(status)),

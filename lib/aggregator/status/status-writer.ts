@@ -8,6 +8,8 @@ import { NODE_LOST_MS } from '../../session/limits.ts'
 import type { State } from '../../state/index.ts'
 
 export interface StatusWriterOptions {
+  /** Node 0 of a second job waits for this status to age, so it must be as recent as a key's holder file. */
+  isMultiNode: boolean
   /** Adds what the state does not know. */
   describe: (status: RunStatus) => RunStatus
   state: State
@@ -65,9 +67,10 @@ export class StatusWriter {
    * other hosts see that its aggregator lives: so there is after STATUS_REFRESH_MS, too.
    */
   mustWrite(isEnded: boolean): boolean {
-    const { clock, health } = this.options
+    const { clock, health, isMultiNode } = this.options
     const now = clock()
-    if (now - this.examinedAt >= (this.isDue ? HEALTH_INTERVAL_MS : STATUS_REFRESH_MS) || isEnded) {
+    const intervalMs = this.isDue || isMultiNode ? HEALTH_INTERVAL_MS : STATUS_REFRESH_MS
+    if (now - this.examinedAt >= intervalMs || isEnded) {
       this.examinedAt = now
       this.health = health(now)
       this.isDue = true
