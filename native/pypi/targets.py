@@ -11,7 +11,7 @@ from typing import Dict, List, NamedTuple
 
 class Target(NamedTuple):
     tag: str
-    """As pip knows the platform. Node's own wheels have the same: where they fit, ours do."""
+    """As pip knows the platform. It is no older than Node's own wheel and zeromq's binary require."""
     zeromq: str
     """Folder of zeromq's compiled part, below build/ of its package."""
     zig: str
@@ -25,8 +25,8 @@ TARGETS = [
     Target("manylinux_2_28_aarch64", LINUX % ("arm64", "glibc"), "aarch64-linux-gnu.2.28"),
     Target("musllinux_1_2_x86_64", LINUX % ("x64", "musl"), "x86_64-linux-musl"),
     Target("musllinux_1_2_aarch64", LINUX % ("arm64", "musl"), "aarch64-linux-musl"),
-    Target("macosx_13_0_x86_64", MAC % "x64", "x86_64-macos.13.0"),
-    Target("macosx_13_0_arm64", MAC % "arm64", "aarch64-macos.13.0"),
+    Target("macosx_15_0_x86_64", MAC % "x64", "x86_64-macos.13.0"),
+    Target("macosx_14_0_arm64", MAC % "arm64", "aarch64-macos.13.0"),
 ]
 
 
