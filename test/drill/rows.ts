@@ -1,5 +1,4 @@
 /** Merged rows, computed again from their definitions and from nothing that the product computed. */
-import assert from 'node:assert/strict'
 import { nameOf, Oracle, valueOf } from '../../lib/cli/drill/core-oracle.ts'
 import { csvLines } from './csv.ts'
 
@@ -8,28 +7,24 @@ const RELATIVE_ERROR_MAX = 1e-12
 export interface RowCheck { rows: number; problems: string[] }
 
 const PROBLEMS_MAX = 3
-const RANKS_MAX = 31
 
 /** Also knows the ranks of each row. */
 export class RowOracle extends Oracle {
-  /** By metric and step, one bit per rank. */
-  readonly #ranks = new Map<string, number[]>()
+  /** By metric, rank and step. */
+  readonly #seen = new Map<string, boolean[][]>()
   rowsExpected = 0
 
   override point(metric: string, step: number, rank: number, value: number): void {
     super.point(metric, step, rank, value)
-    assert(rank < RANKS_MAX, `a drill has at most ${RANKS_MAX} ranks`)
-    const steps = this.#ranks.get(metric) ?? []
-    this.#ranks.set(metric, steps)
-    if (steps[step] === undefined) this.rowsExpected++
-    steps[step] = (steps[step] ?? 0) | (1 << rank)
+    const ranks = this.#seen.get(metric) ?? []
+    this.#seen.set(metric, ranks)
+    if (!ranks.some((steps) => steps[step])) this.rowsExpected++
+    const steps = (ranks[rank] ??= [])
+    steps[step] = true
   }
 
   ranksAt(step: number, metric: number): number[] {
-    const bits = this.#ranks.get(nameOf(metric))?.[step] ?? 0
-    const ranks = []
-    for (let rank = 0; bits >> rank !== 0; rank++) if ((bits >> rank) & 1) ranks.push(rank)
-    return ranks
+    return (this.#seen.get(nameOf(metric)) ?? []).flatMap((steps, rank) => (steps[step] ? [rank] : []))
   }
 }
 
