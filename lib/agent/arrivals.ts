@@ -5,9 +5,10 @@
  * Invariants: journals of other jobs, and of other nodes that share a directory, are not touched; a damaged
  * one is told once and left where it is.
  */
-import { hostname } from 'node:os'
+import { dirname } from 'node:path'
 import { wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
+import { hostName } from '../base/platform.ts'
 import {
   isStandby, listJournals, listStandbys, openReader, procStart, type JournalReader, type Standby,
 } from '../journal/index.ts'
@@ -20,6 +21,8 @@ export interface ArrivalsOptions {
   directories: readonly string[]
   /** Meeting id of the job's first run; its later runs name it (Origin.job). */
   job: string
+  /** For `sync`, once the job is over. */
+  everyNode?: boolean
   now: () => number
 }
 
@@ -124,11 +127,13 @@ export class Arrivals {
   }
 
   #open(path: string, notes: Notes): void {
-    const { job, directories } = this.#options
+    const { job, directories, everyNode } = this.#options
     try {
       const reader = openReader(path, directories)
       const { origin } = reader
-      if (origin.node !== hostname() || (origin.job ?? origin.meeting) !== job && origin.meeting !== job) {
+      // Shared memory is this machine's, so another name there may be one that it had before.
+      const isHere = origin.node === hostName() || (everyNode === true && dirname(path) === directories[0])
+      if (!isHere || (origin.job ?? origin.meeting) !== job && origin.meeting !== job) {
         return reader.close()
       }
       if (origin.role === 'supervisor') this.#supervisors.set(`${origin.pid} ${origin.procStart}`, origin)

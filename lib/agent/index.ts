@@ -12,9 +12,9 @@
  * job: arrivals → a shift for each run: feed (journal, spool) → drain → uplink (core-uplink: go-back-N) →
  * transport; deaths tells who is gone.
  */
-import { hostname } from 'node:os'
 import { Storer } from '../artifact/storer.ts'
 import { monotonicMs, wallMs } from '../base/clock.ts'
+import { hostName } from '../base/platform.ts'
 import { elect } from '../lock/index.ts'
 import { COMMAND_OVER } from '../daemon/spawn.ts'
 import { Heads } from './failover/heads.ts'
@@ -32,7 +32,7 @@ export function agentOptions(
   const heads = cli === null ? null : new Heads(cli, env)
   return {
     ...o,
-    node: hostname(),
+    node: hostName(),
     storer: cli === null ? null : new Storer(cli, env),
     startHead({ meeting, dir, wide, run: taken, adopt, apart, supervised, begunAt, worker }) {
       if (heads === null) throw new Error('cannot find the rankzero command (RANKZERO_CLI, PATH)')

@@ -42,7 +42,7 @@ export class JobAgent {
     this.#options = options
     this.#now = now
     const directories = [shmDir(env), ...pendingOf(options)]
-    this.#arrivals = new Arrivals({ directories, job: meeting, now })
+    this.#arrivals = new Arrivals({ directories, job: meeting, everyNode: options.everyNode, now })
     const steps = env['RANKZERO_STEPS'] ?? ''
     this.#publishLog = steps.startsWith('/') ? logPublisher(this.#begun, steps) : () => {}
     this.#over = new Promise((resolve, reject) => {

@@ -6,10 +6,10 @@
  *
  * Batches take that path as they arrive. What depends on time happens in `Aggregator`.
  */
-import { hostname } from 'node:os'
 import { restsOf } from '../base/cadence.ts'
 import { atMost, monotonicMs, Pulse } from '../base/clock.ts'
 import { QUIET_AFTER_MS, SAME_SIGNAL_MS } from '../base/limits.ts'
+import { hostName } from '../base/platform.ts'
 import type { Entry } from '../ledger/index.ts'
 import { Kind } from '../record/index.ts'
 import type { Batch } from '../wire/index.ts'
@@ -149,7 +149,7 @@ class Aggregator {
 
   #decide(now: number): void {
     const { state, committer, options } = this.#run
-    const lost = { now, since: this.#wake.since, host: hostname(), closing: options.closing }
+    const lost = { now, since: this.#wake.since, host: hostName(), closing: options.closing }
     for (const note of state.decide(now)) committer.push(note)
     for (const note of lostMembers(state, lost)) committer.push(note)
   }

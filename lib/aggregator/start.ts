@@ -1,8 +1,8 @@
 /** The start of an aggregator: it replays the ledger, claims the run key and opens the ledger for writing. */
-import { hostname } from 'node:os'
 import { isGuestDir } from '../base/bucket-dir.ts'
 import { forwardClock, ToldClock } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
+import { hostName } from '../base/platform.ts'
 import { setSegmentsAside } from '../indexer/staging.ts'
 import { fullDiskIn } from '../ledger/full-disk.ts'
 import { isNetwork, type Ledger } from '../ledger/index.ts'
@@ -158,6 +158,6 @@ export function beginTerm({ options, election, lifetime, committer, fence, opene
     setSegmentsAside(dir, `.incomplete-${at}`)
     committer.push({ type: 'note', kind: 'gap', body: gap, at })
   }
-  const body = { term: fence.term, host: hostname(), supervised: options.supervised }
+  const body = { term: fence.term, host: hostName(), supervised: options.supervised }
   committer.push({ type: 'note', kind: 'term', body, at })
 }

@@ -50,7 +50,7 @@ export const statOf = (process: number | string): ProcStat | null =>
 
 export const bootId = (): string => procFile('sys/kernel/random/boot_id').trim()
 
-export const namespaceInode = (kind: 'pid' | 'net'): number =>
+export const namespaceInode = (kind: 'pid' | 'net' | 'uts'): number =>
   orElse(0, () => statSync(procPath(`self/ns/${kind}`)).ino)
 
 /** Also true for a zombie, and for a process of another user. */
@@ -60,6 +60,38 @@ export function pidExists(pid: number): boolean {
   } catch (error) {
     return errnoOf(error) === 'EPERM'
   }
+}
+
+/** The same in all processes that have the same host name, whatever it is changed to. */
+const hostScope = (): string => `${bootId()}/${namespaceInode('uts')}`
+
+/** Null if this process follows the machine's current name. */
+let pinnedHostName: string | null | undefined
+
+/** Launchers also pass variables to other hosts and into containers, where the name does not apply. */
+function inheritedHostName(): string | null {
+  const [, pid, scope, name] = /^(\d+):([^:]*):(.+)$/.exec(process.env['RANKZERO_HOST_NAME'] ?? '') ?? []
+  return name !== undefined && scope === hostScope() && pidExists(Number(pid)) ? name : null
+}
+
+/**
+ * The name by which processes recognize their machine. A laptop's name changes with the network, so all
+ * processes of a job keep the one that its first process has pinned.
+ */
+export function hostName(): string {
+  if (pinnedHostName === undefined) pinnedHostName = inheritedHostName()
+  return pinnedHostName ?? hostname()
+}
+
+/** The variable that gives `hostName()` to the children of this process. */
+export const hostNameVariable = (): { RANKZERO_HOST_NAME: string } => ({
+  RANKZERO_HOST_NAME: `${process.pid}:${hostScope()}:${hostName()}`,
+})
+
+/** Keeps the current `hostName()` for this process and its children. */
+export function pinHostName(): void {
+  pinnedHostName = hostName()
+  Object.assign(process.env, hostNameVariable())
 }
 
 /** Clock ticks since boot, which tell a process from a later one with its PID. 0 if there is none. */
@@ -80,7 +112,7 @@ export const isAlive = (pid: number, start = 0): boolean =>
 
 /** Null if it is on another host. */
 export const processAlive = (one: { host: string; pid: number; procStart?: number }): boolean | null =>
-  one.host === hostname() ? isAlive(one.pid, one.procStart) : null
+  one.host === hostName() ? isAlive(one.pid, one.procStart) : null
 
 /** Empty without /proc: `ps` does not show where an argument ends, so secrets could not be redacted. */
 export const argvOf = (pid: number): string[] => procFile(`${pid}/cmdline`).split('\0').slice(0, -1)

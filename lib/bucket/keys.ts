@@ -3,10 +3,10 @@
  * That run holds the key while its head is live, so the key needs no heartbeat of its own.
  */
 import { existsSync } from 'node:fs'
-import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { wallMs } from '../base/clock.ts'
 import { BUCKET_SILENT_MS } from '../base/limits.ts'
+import { hostName } from '../base/platform.ts'
 import { parseJson } from '../base/subprocess.ts'
 import type { Head } from '../ledger/bucket-head.ts'
 import type { Holder } from '../lock/index.ts'
@@ -73,7 +73,7 @@ export async function claimKey(
     const entry = entries.find((one) => one.project === project)
     const holder = mode === 'list' ? null : await holderOf(store, entry, wanted)
     if (holder !== null && mode === 'claim') return holder
-    const own = { run, job, host: hostname(), pid: process.pid, at: store.now() }
+    const own = { run, job, host: hostName(), pid: process.pid, at: store.now() }
     const claim = holder === null && mode !== 'list' ? own : (entry?.claim ?? null)
     const runs = [...new Set([...(entry?.runs ?? []), run])].sort().slice(-KEY_RUNS_MAX)
     const text = JSON.stringify([...entries.filter((one) => one !== entry), { project, runs, claim }])

@@ -4,10 +4,10 @@
  */
 import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { readdir, utimes } from 'node:fs/promises'
-import { hostname } from 'node:os'
 import { dirname, join } from 'node:path'
 import { storeOf } from '../artifact/index.ts'
 import { wallMs } from '../base/clock.ts'
+import { hostName } from '../base/platform.ts'
 import { procStart } from '../journal/index.ts'
 import { PIN_LEASE_MS, PIN_RENEW_MS } from './limits.ts'
 
@@ -17,13 +17,13 @@ const pinsOf = (parent: string): string => join(storeOf(parent), 'pins')
 export function pin(parent: string, pid: number, digest: string): void {
   if (pid === 0) return
   mkdirSync(pinsOf(parent), { recursive: true })
-  writeFileSync(join(pinsOf(parent), `${digest} ${pid} ${procStart(pid)} ${hostname()}`), '')
+  writeFileSync(join(pinsOf(parent), `${digest} ${pid} ${procStart(pid)} ${hostName()}`), '')
 }
 
 /** Null for a process of another host. */
 function isHolderAlive(name: string): boolean | null {
   const [, pid, start, host] = name.split(' ')
-  return host === hostname() ? procStart(Number(pid)) === Number(start) : null
+  return host === hostName() ? procStart(Number(pid)) === Number(start) : null
 }
 
 /** The digests of the versions in use. Removes all other pins. */

@@ -15,6 +15,7 @@ import { withAbsolutePaths } from '../config/find.ts'
 import { messageOf, RankzeroError } from '../base/errors.ts'
 import { DAEMON_MEMORY, WIDE_NODE_OPTIONS } from './limits.ts'
 import { ownFile } from '../base/package.ts'
+import { hostNameVariable } from '../base/platform.ts'
 import { linesOf } from './pipe-lines.ts'
 
 type Env = Readonly<Record<string, string | undefined>>
@@ -84,7 +85,7 @@ export function ownCli(env: Env): string[] {
 /** Starts `cli + args` as a daemon; returns at once. Never throws. */
 export function spawnDaemon(cli: readonly string[], args: readonly string[], options: SpawnOptions): Daemon {
   const env: Record<string, string | undefined> = {
-    ...withAbsolutePaths(options.env), RANKZERO_DAEMON_LOG: options.log ?? '/dev/null',
+    ...withAbsolutePaths(options.env), ...hostNameVariable(), RANKZERO_DAEMON_LOG: options.log ?? '/dev/null',
   }
   for (const name of NOT_FOR_DAEMONS) delete env[name]
   try {

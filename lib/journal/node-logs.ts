@@ -1,8 +1,8 @@
 /** Copies of each node's job log in the shared directory, which place a Slurm step (rank/steps.ts). */
 import { mkdirSync, readdirSync, renameSync, writeFileSync } from 'node:fs'
-import { hostname } from 'node:os'
 import { basename, join } from 'node:path'
 import { readOwn } from '../base/files.ts'
+import { hostName } from '../base/platform.ts'
 import type { NodeLog } from '../rank/steps.ts'
 import { bootId } from './index.ts'
 import { readJobLog, sizeOfJobLog, type LoggedClaim } from './job-runs.ts'
@@ -23,7 +23,7 @@ export function readOwnLog(path: string, mark: string): NodeLog & { live: Logged
 
 export const readOtherLogs = (dir: string): NodeLog[] =>
   readdirSync(dir)
-    .filter((name) => name.endsWith(SUFFIX) && name !== hostname() + SUFFIX)
+    .filter((name) => name.endsWith(SUFFIX) && name !== hostName() + SUFFIX)
     .map((name) => JSON.parse(readOwn(join(dir, name), 2 * JOB_RUNS_BYTES_MAX).toString()) as NodeLog)
 
 /**
@@ -37,7 +37,7 @@ export function logPublisher(path: string, dir: string): () => void {
     if (size === 0 || (size === last.size && last.live.every(({ pid, start }) => isRunning(pid, start))))
       return
     const { live, ...log } = readOwnLog(path, basename(dir))
-    const copy = join(dir, hostname() + SUFFIX)
+    const copy = join(dir, hostName() + SUFFIX)
     try {
       // The supervisor removes the directory at its end, so an exit alone must not create it again.
       if (size !== last.size) mkdirSync(dir, { recursive: true, mode: 0o700 })

@@ -5,10 +5,9 @@
  * Invariants: a bare pid proves nothing, so the start time goes with it; what cannot be told counts as alive.
  */
 import { mkdirSync, unlinkSync, writeSync } from 'node:fs'
-import { hostname } from 'node:os'
 import { dirname, join } from 'node:path'
 import { errnoOf } from '../base/errors.ts'
-import { bootId, isRunning, namespaceInode, procStart } from '../base/platform.ts'
+import { bootId, hostName, isRunning, namespaceInode, procStart } from '../base/platform.ts'
 import type { Origin } from '../record/index.ts'
 
 export { bootId, isRunning, procStart }
@@ -19,7 +18,7 @@ export const networkNamespace = (): number => namespaceInode('net')
 
 /** By pid and start time; a process of another host or pid namespace cannot be seen from here. */
 export function livesAs(origin: Origin): boolean {
-  if (origin.bootId !== '' && origin.bootId !== bootId()) return origin.node !== hostname()
+  if (origin.bootId !== '' && origin.bootId !== bootId()) return origin.node !== hostName()
   if (origin.pidns !== 0 && origin.pidns !== pidNamespace()) return true
   return isRunning(origin.pid, origin.procStart)
 }

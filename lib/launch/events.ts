@@ -1,5 +1,5 @@
-import { hostname } from 'node:os'
 import { pollEvery, wallMs } from '../base/clock.ts'
+import { hostName } from '../base/platform.ts'
 import {
   ApartMark, bootId, createJournal, newInstanceId, openReader, pidNamespace, procStart, type JournalReader,
   type JournalWriter,
@@ -56,7 +56,7 @@ export class EventLog {
         ...(o.job === o.meeting ? {} : { job: o.job }),
         ...(o.jobRole === undefined || o.jobRole === DEFAULT_ROLE ? {} : { jobRole: o.jobRole }),
         rank: -1, worldSize: o.nproc ?? 1, localRank: -1, localWorldSize: o.nproc,
-        node: hostname(), bootId: bootId(), pidns: pidNamespace(),
+        node: hostName(), bootId: bootId(), pidns: pidNamespace(),
         pid: process.pid, procStart: procStart(process.pid),
         startedAt: now, dir: o.dir, cli: JSON.stringify(o.cli),
         ...(o.launch === null ? {} : { launch: o.launch }),

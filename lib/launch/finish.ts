@@ -1,5 +1,4 @@
 import { readdirSync } from 'node:fs'
-import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { answersSync, ask, jsonAside, parseJson, Watch } from '../base/subprocess.ts'
 import { monotonicMs, sleep } from '../base/clock.ts'
@@ -7,6 +6,7 @@ import {
   isInMemory, listJournals, openReader, pendingDirs, procStart, shmDir, type JournalReader,
 } from '../journal/index.ts'
 import { DISK_ANSWER_MS } from '../base/limits.ts'
+import { hostName } from '../base/platform.ts'
 import { END_LOOK_MS, END_POLL_MS } from '../delivery/limits.ts'
 import { COMMAND_OVER } from '../daemon/spawn.ts'
 import { failureLine, type Failed } from '../record/failure-text.ts'
@@ -72,7 +72,7 @@ export const isEarlierEnd = (status: RunStatus | null): boolean =>
   status?.state === 'ended' && !listsThisProcess(status)
 
 function listsThisProcess(status: RunStatus): boolean {
-  const self = { host: hostname(), pid: process.pid, procStart: procStart(process.pid) }
+  const self = { host: hostName(), pid: process.pid, procStart: procStart(process.pid) }
   return status.processes.some(({ host, pid, procStart: start }) =>
     host === self.host && pid === self.pid && start === self.procStart)
 }
@@ -94,7 +94,7 @@ export async function removeUnused({ run, dir }: RunStatus, cli: readonly string
 
 /** Whether the agent of this node could be told that COMMAND has ended. */
 function tellAgent(status: RunStatus | null): boolean {
-  const agent = status?.processes.findLast(({ role, host }) => role === 'agent' && host === hostname())
+  const agent = status?.processes.findLast(({ role, host }) => role === 'agent' && host === hostName())
   try {
     return agent !== undefined && agent.pid > 0 && process.kill(agent.pid, COMMAND_OVER)
   } catch {
@@ -179,7 +179,7 @@ function deadJournals(
     }
   }
   const ours = [...open.values()].filter(({ origin }) =>
-    origin.meeting === meeting && origin.node === hostname())
+    origin.meeting === meeting && origin.node === hostName())
   return ours.filter((reader) => !reader.ownerAlive()).map(({ origin }) => origin.instance)
 }
 
@@ -356,7 +356,7 @@ function isOriginUnknown(status: RunStatus | null): boolean {
 }
 
 const local = ({ rank, pid, exit, signal }: Exit, lastStep: number | null): First =>
-  ({ rank, host: hostname(), pid, exit, signal, lastStep, recovered: false })
+  ({ rank, host: hostName(), pid, exit, signal, lastStep, recovered: false })
 
 /** Of a wait, in whole seconds. */
 const timeOf = (waitedMs: number, maxMs: number): string =>

@@ -10,7 +10,7 @@
  * that hangs delays neither signals nor output nor, beyond docs/reference/bounds.md, the exit.
  * It does not decide how the run ended (session/core-status.ts) and moves no point.
  */
-import { constants, hostname, networkInterfaces } from 'node:os'
+import { constants, networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import { wallMs } from '../base/clock.ts'
 import { RankzeroError } from '../base/errors.ts'
@@ -34,6 +34,7 @@ import { say } from '../base/terminal.ts'
 import type { ChildProcess } from 'node:child_process'
 import { subscribe } from 'node:diagnostics_channel'
 import { native } from '../base/native.ts'
+import { hostName, hostNameVariable, pinHostName } from '../base/platform.ts'
 import { whyNotRunnable } from './runnable.ts'
 import { isInitProcess, listen, type Heard } from './signals/signals.ts'
 
@@ -44,7 +45,8 @@ export { count, plural, progress, say } from '../base/terminal.ts'
 export async function supervise(given: SuperviseOptions): Promise<number> {
   const missing = given.launcher === undefined ? whyNotRunnable(given.command, given.env) : null
   if (missing !== null) throw missing
-  const options = { ...given, env: withoutEndedRun(given.env, given.dir, say) }
+  pinHostName()
+  const options = { ...given, env: { ...withoutEndedRun(given.env, given.dir, say), ...hostNameVariable() } }
   const { cli, dir, lockDirs, env } = options
   const abort = new AbortController()
   let early: Heard | null = null
@@ -168,7 +170,7 @@ async function placeOf(options: SuperviseOptions): Promise<{ part: Part; among: 
  * A name that nobody resolves in time is somebody else's.
  */
 export async function namesThisHost(name: string): Promise<boolean> {
-  const own = hostname()
+  const own = hostName()
   if (name === '') return false
   if (name === own || name === 'localhost' || isOwnAddress(name)) return true
   return (await lookupAside(name, HOST_LOOKUP_MS) ?? []).some(isOwnAddress)

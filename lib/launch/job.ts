@@ -1,5 +1,5 @@
 import { readdirSync } from 'node:fs'
-import { constants, hostname } from 'node:os'
+import { constants } from 'node:os'
 import { join } from 'node:path'
 import { guestPrefix, isBucketDir } from '../base/bucket-dir.ts'
 import { jsonAside, ask } from '../base/subprocess.ts'
@@ -8,6 +8,7 @@ import { statusPath } from '../ledger/run-paths.ts'
 import { monotonicMs, pollEvery, sleep, wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { installation } from '../base/installation.ts'
+import { hostName } from '../base/platform.ts'
 import { jobRunsPath } from '../journal/job-runs.ts'
 import { bootId, procStart } from '../journal/index.ts'
 import { END_LOOK_MS, END_POLL_MS } from '../delivery/limits.ts'
@@ -277,7 +278,7 @@ export class Job {
       this.console = new Console(mode, nproc, await this.consoleDir(), child['RANKZERO_CAPTURE'] === '1')
     }
     const alone = withOpenMpiCopies(child, secrets, {
-      ...this.peers !== null && !child['RANKZERO_HEAD'] && { RANKZERO_HEAD: hostname() },
+      ...this.peers !== null && !child['RANKZERO_HEAD'] && { RANKZERO_HEAD: hostName() },
       ...take.includes('comet') && env['COMET_API_KEY'] && { COMET_API_KEY: NO_API_KEY },
     })
     this.workers = new Workers({
@@ -395,7 +396,7 @@ export class Job {
     const { dir, secretFile } = this.run
     if (dir === null || (this.runs.hasLogger && !secretFile)) return false
     const status = await jsonAside<RunStatus>(statusPath(dir))
-    return status?.members.some(({ host, pool }) => host !== hostname() || pool) === true
+    return status?.members.some(({ host, pool }) => host !== hostName() || pool) === true
   }
 
   /** The last run is the one that COMMAND's exits are about. */

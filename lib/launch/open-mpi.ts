@@ -10,7 +10,8 @@ import { isCopy } from '../logger/selection/open-mpi.ts'
 type Env = NodeJS.ProcessEnv
 
 /** They describe one process or this host's installation. The URL of a webhook is its credential. */
-const NOT_COPIED = /^RANKZERO_(CLI|NODE|RANK|WORLD_SIZE|(LOCAL|NODE)_\w+|PARENT_PID|OWNER|PROBE|WEBHOOK_URL)$/
+const NOT_COPIED =
+  /^RANKZERO_(CLI|NODE|HOST_NAME|RANK|WORLD_SIZE|(LOCAL|NODE)_\w+|PARENT_PID|OWNER|PROBE|WEBHOOK_URL)$/
 
 /** @param remote Variables that only ranks on other hosts need. */
 export function withOpenMpiCopies(env: Env, secrets: readonly string[], remote: Env = {}): Env {

@@ -6,10 +6,9 @@
  * that for a key is bounded by a time without progress; a resumed run keeps its id, whatever fails.
  */
 import { randomBytes } from 'node:crypto'
-import { hostname } from 'node:os'
 import { dirname, join } from 'node:path'
 import { isGuestDir } from '../base/bucket-dir.ts'
-import { isAlive } from '../base/platform.ts'
+import { hostName, isAlive } from '../base/platform.ts'
 import { jsonAside } from '../base/subprocess.ts'
 import { statusPath } from '../ledger/run-paths.ts'
 import { monotonicMs, sleep, wallMs } from '../base/clock.ts'
@@ -127,7 +126,7 @@ async function openHere(args: readonly string[], here: Here): Promise<Run> {
         say(`key ${key} is held by another run, so this run uses ${own.key}`)
       }
       // Ranks on other hosts cannot know from a launcher's variables that the head is where it was started.
-      const head = part.kind === 'new' && part.wide ? hostname() : null
+      const head = part.kind === 'new' && part.wide ? hostName() : null
       return { ...own, guest: false, head }
     }
     if (opening.attached !== undefined) return joined(part, opening)
@@ -155,7 +154,7 @@ function announce({ run, dir }: Pick<Run, 'run' | 'dir'>): void {
 function joined(part: Part, opening: Opening): Run {
   const { run, dir } = opening.attached!
   announce({ run, dir })
-  const head = part.kind === 'new' && part.wide ? hostname() : null
+  const head = part.kind === 'new' && part.wide ? hostName() : null
   return { run, dir, meeting: meetingOf(part, opening), pid: null, guest: false, head, joined: true }
 }
 

@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto'
 import { rmSync } from 'node:fs'
-import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { monotonicMs, pollEvery, sleep, wallMs } from '../base/clock.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { overwriteJson, readJson, writeJson } from '../ledger/json-file.ts'
 import { tryLock, type LockDb } from '../ledger/lockdb.ts'
 import { JOIN_TIMEOUT_MS } from '../base/limits.ts'
+import { hostName } from '../base/platform.ts'
 import { HOLDER_BEAT_MS, KEY_FREE_MS, LOCK_POLL_MS } from './limits.ts'
 import { makeLockDir } from './election.ts'
 import type { Etcd } from './etcd.ts'
@@ -209,7 +209,7 @@ function tryLocked(
 }
 
 const holderOf = ({ project, run, dir, job }: KeyRequest, key: string, since: number): Holder => ({
-  project, key, run, dir, ...job === undefined ? {} : { job }, host: hostname(), pid: process.pid, since,
+  project, key, run, dir, ...job === undefined ? {} : { job }, host: hostName(), pid: process.pid, since,
   beat: wallMs(),
 })
 

@@ -8,10 +8,10 @@
  * Who takes no lock reads the meeting file in all of them (meeting.ts).
  */
 import { readdirSync, utimesSync } from 'node:fs'
-import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { messageOf } from '../base/errors.ts'
 import { whyNotOurs } from '../base/files.ts'
+import { hostName } from '../base/platform.ts'
 import { procStart } from '../journal/process.ts'
 import { mustLock } from '../ledger/lockdb.ts'
 import { LOCK_FILES_TOUCH_MS } from './limits.ts'
@@ -30,7 +30,7 @@ export function findLockDir(dirs: readonly string[], meeting: string): LockPlace
   if (others.length === 0) return { dir: first, instead: null }
   const known = dirs.map((dir) => whyNotOurs(dir) === null ? readMeeting(dir, meeting) : null)
   const isServed = known.map((one) =>
-    one !== null && one.hostname === hostname() && one.procStart === procStart(one.pid))
+    one !== null && one.hostname === hostName() && one.procStart === procStart(one.pid))
   // Its locks worked, so whatever is wrong there now will pass.
   const served = dirs[isServed.indexOf(true)]
   const whys = new Map<string, string>()

@@ -4,8 +4,8 @@
  * After `end()`, init() begins the next run (rank/job.ts). A child that inherited its parent's rank logs into
  * its parent's run, or, if it names another experiment or config, into one of its own (child-run.ts).
  */
-import { hostname } from 'node:os'
 import { isMainThread } from 'node:worker_threads'
+import { hostName, pinHostName } from '../base/platform.ts'
 import {
   ARGUMENT, configDigest, identify, type Identity, isOwnedTuple, isPool, isSeparateFrom, meetingId, namedOf,
   namesAnother, namesAnotherKey, type Owner, parseOwner, roleOf, SINGLE, TOO_LARGE, unexplainedConflicts,
@@ -120,6 +120,7 @@ function sharedKey({ env, identity }: Who, options: InitOptions): string | null 
 
 function whoAmI(options: InitOptions): Who {
   restoreOpenMpiCopies(process.env)
+  pinHostName()
   const facts = readFacts()
   const env = withSupervisorAbove({ ...process.env }, facts)
   const { rank, worldSize, localRank, key, resume } = options
@@ -132,7 +133,7 @@ function whoAmI(options: InitOptions): Who {
   const say = (line: string): void => sayLine(identity.rank, line)
   const given = { config: safely(() => plain(options.config ?? {})), key, resume }
   const config = configDigest(given.config)
-  return { env, facts, identity, node: hostname(), named: namedOf(options), config, given, say }
+  return { env, facts, identity, node: hostName(), named: namedOf(options), config, given, say }
 }
 
 /**

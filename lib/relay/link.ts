@@ -7,10 +7,9 @@
  */
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { batchFrom } from '../agent/unit.ts'
-import { isAlive } from '../base/platform.ts'
+import { hostName, isAlive } from '../base/platform.ts'
 import { readEndpoint, readStatus } from '../ledger/run-directory.ts'
 import { ledgerPath } from '../ledger/run-paths.ts'
 import { monotonicMs, wallMs } from '../base/clock.ts'
@@ -216,7 +215,7 @@ export class Link {
   #hello(instances: HelloInstance[], decision?: Decision): boolean {
     const { meeting, run } = this.#options
     return this.#send('HELLO', {
-      agent: this.#agent, host: hostname(), pid: process.pid, run, meeting, protocol: PROTOCOL_VERSION,
+      agent: this.#agent, host: hostName(), pid: process.pid, run, meeting, protocol: PROTOCOL_VERSION,
       sentAt: wallMs(), instances, decision,
     })
   }

@@ -23,6 +23,7 @@ const VARIABLES: readonly (readonly [string, string])[] = [
   ['RANKZERO_STEPS', 'Set by `rankzero run` around a batch script: where its steps agree on their runs'],
   ['RANKZERO_STARTUP', 'Set by `rankzero run`. Starts its hooks in Python if a script replaces `PYTHONPATH`'],
   ['RANKZERO_OWNER', 'Set by `init()` to the process that owns this rank. Its children log to its run'],
+  ['RANKZERO_HOST_NAME', "Set by a job's first process, so that the job keeps its host name if that changes"],
   ['RANKZERO_PROBE', 'Set by diagnosis in each rank, so that its children are not taken for ranks'],
   ['RANKZERO_WORKDIR', 'Directory where the run started. Daemons read `.env` and `.comet.config` from it'],
   ['RANKZERO_NATIVE', 'Set to `0` to disable the native addon and the Python C writer'],

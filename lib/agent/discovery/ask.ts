@@ -1,6 +1,6 @@
-import { hostname } from 'node:os'
 import { monotonicMs, wallMs } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
+import { hostName } from '../../base/platform.ts'
 import { CONNECT_MS } from '../limits.ts'
 import { connectDealer, type Dealer, type RunKeys } from '../../transport/index.ts'
 import { decodeFrame, encodeFrame, PROTOCOL_VERSION, type Bodies, type Frame } from '../../wire/index.ts'
@@ -13,7 +13,7 @@ export type Told =
 /** A HELLO without instances: a question. */
 export function question(agent: string, meeting: string): Bodies['HELLO'] {
   return {
-    agent, host: hostname(), pid: process.pid, run: null, meeting, protocol: PROTOCOL_VERSION,
+    agent, host: hostName(), pid: process.pid, run: null, meeting, protocol: PROTOCOL_VERSION,
     sentAt: wallMs(), instances: [],
   }
 }

@@ -7,10 +7,10 @@
  * Invariant: effects are carried out in order and at once; a unit counts as sent when the socket took it.
  */
 import { randomBytes } from 'node:crypto'
-import { hostname } from 'node:os'
 import { slackOf } from '../../base/cadence.ts'
 import { monotonicMs, wallMs } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
+import { hostName } from '../../base/platform.ts'
 import type { FileSender } from '../files/file-sender.ts'
 import { CALM_FLIGHT_BYTES, QUIET_INTERVAL_MS } from '../limits.ts'
 import type { Departure, InstanceId } from '../../record/index.ts'
@@ -290,7 +290,7 @@ export class Uplink {
     const { run, meeting, feeds } = this.#options
     const sentAt = this.#hellos.ask(wallMs(), monotonicMs())
     this.#send('HELLO', {
-      agent: this.#agent, host: hostname(), pid: process.pid, run, meeting, protocol: PROTOCOL_VERSION,
+      agent: this.#agent, host: hostName(), pid: process.pid, run, meeting, protocol: PROTOCOL_VERSION,
       sentAt, ...this.#offset,
       instances: instances.flatMap(({ instance, ledger }) => {
         const feed = feeds.get(instance)

@@ -1,5 +1,4 @@
 /** The aggregator's side of the files that other nodes log (agent/files/file-sender.ts). */
-import { hostname } from 'node:os'
 import { dirname } from 'node:path'
 import { isThere } from '../../artifact/index.ts'
 import { writeVersionUpdates } from '../../artifact/remote/version-updates.ts'
@@ -8,6 +7,7 @@ import { isBucketDir, isGuestDir } from '../../base/bucket-dir.ts'
 import { monotonicMs, wallMs } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
 import { UPLOAD_STALL_MS } from '../../base/limits.ts'
+import { hostName } from '../../base/platform.ts'
 import type { UploadReport } from '../../journal/uploads.ts'
 import { NotFetched } from '../../ledger/fetcher.ts'
 import { sourceOfRun } from '../../ledger/source.ts'
@@ -143,7 +143,7 @@ export class NodeFiles implements Part {
 
   /** In a bucket, its backend reports the files that never arrive. */
   async beforeEnd(): Promise<void> {
-    const [{ dir, state, log }, here] = [this.#run, hostname()]
+    const [{ dir, state, log }, here] = [this.#run, hostName()]
     if (state.term > 1) this.#receiver.sweep()
     if (isBucketDir(dirname(dir)) || state.runMetadata.assetCount === 0) return
     if (state.roster.recent.every((one) => one.unpack().origin.node === here)) return

@@ -8,7 +8,6 @@
  * ledger has all that was said, whoever was killed.
  */
 import { readFileSync } from 'node:fs'
-import { hostname } from 'node:os'
 import { dirname } from 'node:path'
 import { digestOfFiles } from '../../artifact/core-files.ts'
 import { referenceOf } from '../../artifact/core-names.ts'
@@ -19,6 +18,7 @@ import { Storer } from '../../artifact/storer.ts'
 import { isBucketRun } from '../../base/bucket-dir.ts'
 import { monotonicMs, sleep, wallMs } from '../../base/clock.ts'
 import { messageOf, RankzeroError } from '../../base/errors.ts'
+import { hostName } from '../../base/platform.ts'
 import { ARTIFACT_LEASE_MS, ARTIFACT_SILENCE_MS, ARTIFACT_WAIT_MS } from '../../artifact/limits.ts'
 import type { LedgerUploader } from '../../bucket/index.ts'
 import { END_POLL_MS } from '../../delivery/limits.ts'
@@ -211,7 +211,7 @@ export class Versions implements Part {
     const storer = new Storer(cli, process.env)
     const all = left.map(async ({ member, rank, seq, time, said }) => {
       const [of, host] = [member.instance, member.unpack().origin.node]
-      const isRemote = host !== hostname()
+      const isRemote = host !== hostName()
       const stored = await storer.store({ parent: this.#parent, said, rank, at: time, isRemote })
       const { snapshot } = said
       if (!('later' in stored)) return this.#note('part', { of, seq, host, snapshot, ...stored })
@@ -365,7 +365,7 @@ export class Versions implements Part {
     if (!isThere(this.#parent, list)) return null
     const files = JSON.parse(readFileSync(contentPath(this.#parent, list), 'utf8')) as PartFile[]
     // With a bucket, each node uploads its own files.
-    const isWhole = host === hostname() || this.#options.uploader !== null || files.every(
+    const isWhole = host === hostName() || this.#options.uploader !== null || files.every(
       ({ size, sha256, uri }) => uri !== undefined || isThere(this.#parent, { size: size!, sha256: sha256! }))
     return isWhole ? files.map((file) => ({ ...file, rank })) : null
   }
@@ -379,5 +379,5 @@ const attemptId = ({ key, sign, aliases, calls }: DueVersion): string =>
  * host; a bare path or a `file:` URI of another host could name different files here.
  */
 const mayBeReachable = ({ member, said: { path, snapshot, inventory, uri = '' } }: Piece): boolean =>
-  member.unpack().origin.node === hostname()
+  member.unpack().origin.node === hostName()
   || (path === undefined ? !uri.startsWith('file:') : (snapshot ?? inventory) !== undefined)

@@ -1,7 +1,7 @@
 /** Publishes where agents reach this aggregator, and opens it to jobs on other nodes that ask to join. */
 import { existsSync, rmSync } from 'node:fs'
-import { hostname } from 'node:os'
 import { messageOf } from '../../base/errors.ts'
+import { hostName } from '../../base/platform.ts'
 import { procStart } from '../../journal/index.ts'
 import { REQUESTS_POLL_MS } from '../limits.ts'
 import { writeMeeting } from '../../lock/index.ts'
@@ -54,7 +54,7 @@ export function publish(served: ServedRun, listener: Listener, isJoinRequested: 
     run,
     dir,
     host: '127.0.0.1',
-    hostname: hostname(),
+    hostname: hostName(),
     port: listener.port,
     pid,
     procStart: procStart(pid),

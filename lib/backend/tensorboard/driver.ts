@@ -1,6 +1,6 @@
-import { hostname } from 'node:os'
 import { dirname, join } from 'node:path'
 import { wallMs } from '../../base/clock.ts'
+import { hostName } from '../../base/platform.ts'
 import type { Driver } from '../driver.ts'
 import { tensorboardBackend } from './index.ts'
 
@@ -8,7 +8,7 @@ export const driver: Driver = {
   place: ({ run, dir, settings: { tensorboardDir, rankSeries } }) => ({
     dir: tensorboardDir === null ? join(dir, 'tensorboard') : join(tensorboardDir, run), run, rankSeries,
     logdir: tensorboardDir ?? dirname(dir), at: `${wallMs()}`, ranks: 'runs',
-    host: hostname(),
+    host: hostName(),
   }),
   open: (place, _, dir) => tensorboardBackend(place, dir),
 }

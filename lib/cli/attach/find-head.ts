@@ -2,7 +2,6 @@
  * Looks for the run of a launch's rank 0 until it is found, for a peer's supervisor
  * (launch/selection/peers.ts).
  */
-import { hostname } from 'node:os'
 import { basename, dirname } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { ask, question } from '../../agent/discovery/ask.ts'
@@ -11,7 +10,7 @@ import { Names } from '../../agent/discovery/names.ts'
 import { RECONNECT_MS_MAX, RECONNECT_MS_MIN, SCAN_INTERVAL_MS } from '../../agent/limits.ts'
 import { present } from '../../base/assert.ts'
 import { sleep, wallMs } from '../../base/clock.ts'
-import { isRunning } from '../../base/platform.ts'
+import { hostName, isRunning } from '../../base/platform.ts'
 import { addToJobLog, nodesScope, readJobLog, type NodeLine } from '../../journal/job-runs.ts'
 import { newestLaunch, type FoundHead, type NodeLaunch } from '../../launch/selection/peers.ts'
 import { writeJson } from '../../ledger/json-file.ts'
@@ -100,7 +99,7 @@ async function askUntil(search: Search, accepts: (answer: Answer) => boolean): P
     const reply = await ask({ host, port, keys: readKeys(secretFile) }, hello)
     if (reply.type !== 'REDIRECT' || reply.body.run === undefined) throw new Error('not admitted')
     const { run, decision, isOver } = reply.body
-    return { run, isSameHost: reply.body.host === hostname(), decision, isOver }
+    return { run, isSameHost: reply.body.host === hostName(), decision, isOver }
   }
   for (; ; await sleep(Math.min(RECONNECT_MS_MAX, RECONNECT_MS_MIN + ago(launch.at) / 10))) {
     const found = await Promise.any(addressesOf(search, names).map(askAt)).catch(() => null)
@@ -110,7 +109,7 @@ async function askUntil(search: Search, accepts: (answer: Answer) => boolean): P
 
 function addressesOf({ launch, own, secretFile, head }: Search, names: Names): Address[] {
   const { wide, hostname: node } = readShared(dirname(own), launch.rendezvous) ?? {}
-  const hosts = node === hostname() ? ['127.0.0.1'] : (wide?.addresses ?? [])
+  const hosts = node === hostName() ? ['127.0.0.1'] : (wide?.addresses ?? [])
   const shared = hosts.flatMap((host): Address[] => (wide ? [[host, wide.port, wide.secretFile]] : []))
   if (secretFile === null) return shared
   const named = [launch.host, parseHost(head ?? '')?.host].flatMap(

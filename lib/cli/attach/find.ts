@@ -1,9 +1,9 @@
 /** Finds the run that a job continues: by its key, or by the Slurm job that was requeued. */
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, statSync } from 'node:fs'
-import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { wallMs } from '../../base/clock.ts'
+import { hostName } from '../../base/platform.ts'
 import { procStart } from '../../journal/index.ts'
 import { readJson, writeJson } from '../../ledger/json-file.ts'
 import { createRunDirectory, readStatus } from '../../ledger/run-directory.ts'
@@ -67,7 +67,7 @@ async function runOfJob({ job, pid, worldSize, isSupervisor, place }: Caller): P
   }
   return exclusively(`${path}.lock`, chosen, () => {
     createRunDirectory(join(place.dir, fresh))
-    writeJson(`${path}.json`, { run: fresh, host: hostname(), pid, procStart: procStart(pid) })
+    writeJson(`${path}.json`, { run: fresh, host: hostName(), pid, procStart: procStart(pid) })
     return Promise.resolve(fresh)
   })
 }

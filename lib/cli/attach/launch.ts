@@ -5,11 +5,11 @@
 import { randomBytes } from 'node:crypto'
 import { mkdirSync, existsSync, writeFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
-import { hostname } from 'node:os'
 import { dirname, join } from 'node:path'
 import { monotonicMs, sleep, wallMs } from '../../base/clock.ts'
 import { errnoOf, RankzeroError } from '../../base/errors.ts'
 import { writersMode } from '../../base/files.ts'
+import { hostName } from '../../base/platform.ts'
 import { say } from '../../base/terminal.ts'
 import { procStart } from '../../journal/index.ts'
 import { announceResume, RESUME_MODES } from '../../launch/selection/attach.ts'
@@ -140,7 +140,7 @@ export function admit(
       job: caller.job,
       seat: caller.seat,
       signature: caller.signature.join(),
-      first: { host: hostname(), pid: caller.pid, procStart: procStart(caller.pid) },
+      first: { host: hostName(), pid: caller.pid, procStart: procStart(caller.pid) },
       at: wallMs(),
       members: processCount(status, caller),
       resumed,
@@ -228,7 +228,7 @@ function rivalOf(seen: Look, caller: Caller, before: Launch | null): Process | M
   if (processCount(seen.status, caller) > before.members) return null
   // It was admitted, and its ranks have not called init() yet.
   const { host, pid } = before.first
-  if (host === hostname()) return pid !== caller.pid && isHere(before.first) ? before.first : null
+  if (host === hostName()) return pid !== caller.pid && isHere(before.first) ? before.first : null
   const isListed = seen.status?.processes.some((one) => one.host === host && one.pid === pid) === true
   return wallMs() - before.at < KEY_FREE_MS || (seen.isServed && isListed) ? before.first : null
 }

@@ -1,7 +1,7 @@
 /** Where the head of this job may be, who answers there, and how far its clock is from ours. */
-import { hostname } from 'node:os'
 import { probe, probeHeads, type Probed } from '../../agent/discovery/probe.ts'
 import { messageOf } from '../../base/errors.ts'
+import { hostName } from '../../base/platform.ts'
 import { CLOCK_OFFSET_MS_MAX } from '../limits.ts'
 import { findMeeting, meetingSecretPath, readMeeting, readShared } from '../../lock/meeting.ts'
 import type { HeadCandidates } from '../../rank/index.ts'
@@ -41,7 +41,7 @@ interface Place { name: string; host: string; port: number; secretFile: string }
 
 function placesInFiles({ meeting, dir, lockDirs, secretFile }: HeadOptions): Place[] {
   const found = findMeeting(lockDirs, meeting)
-  if (found?.hostname === hostname()) {
+  if (found?.hostname === hostName()) {
     const { host, port } = found
     const lockDir = lockDirs.find((one) => readMeeting(one, meeting) !== null) ?? ''
     const secret = meetingSecretPath(lockDir, meeting)

@@ -1,5 +1,4 @@
 /** What `doctor` finds out, by subject. What it makes to find out, it removes again. */
-import { hostname } from 'node:os'
 import type { BackendCheck, Finding } from '../../backend/index.ts'
 import { checkBackends } from '../../backend/open.ts'
 import { bucketUrlOf, isBucketDir } from '../../base/bucket-dir.ts'
@@ -10,6 +9,7 @@ import { lockDirsOf } from '../../lock/meeting.ts'
 import { installation, type Installation } from '../../base/installation.ts'
 import { native } from '../../base/native.ts'
 import { VERSION } from '../../base/package.ts'
+import { hostName } from '../../base/platform.ts'
 import {
   headCandidates, identify, meetingId, type Claim, type HeadCandidates, type Identity, isAlone, NODE_LEVEL,
   type Meeting, unexplainedConflicts,
@@ -106,7 +106,7 @@ export async function diagnose(
   const order = ['error', 'warning', 'info']
   const { by, path } = installation()
   return {
-    rank, worldSize, localRank, localWorldSize, nodeRank, node: hostname(), source,
+    rank, worldSize, localRank, localWorldSize, nodeRank, node: hostName(), source,
     variables: Object.fromEntries(identity.variables.map((name) => [name, env[name] ?? ''])),
     conflicts, rejected, meeting: meeting.meeting, meetingFrom: meeting.from,
     launchedBy: above, launchers, python, torch, head: head.facts, native: native.kind, places,

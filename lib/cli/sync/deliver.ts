@@ -1,7 +1,6 @@
 import { existsSync, statSync } from 'node:fs'
-import { hostname } from 'node:os'
 import { join } from 'node:path'
-import { isAlive } from '../../base/platform.ts'
+import { hostName, isAlive } from '../../base/platform.ts'
 import { jsonAside } from '../../base/subprocess.ts'
 import { readStatus } from '../../ledger/run-directory.ts'
 import { statusPath } from '../../ledger/run-paths.ts'
@@ -169,7 +168,7 @@ export const isDelivered = ({ state, books, backends, artifacts }: RunStatus): b
  * @throws RankzeroError NO_SUCH_RUN.
  */
 function mustBeThere(known: Endpoint | null): void {
-  if (known === null || known.hostname !== hostname() || existsSync(known.dir)) return
+  if (known === null || known.hostname !== hostName() || existsSync(known.dir)) return
   throw new RankzeroError('NO_SUCH_RUN', `the run directory ${known.dir} no longer exists`,
     'if it was moved, pass its new location: rankzero sync DIRECTORY. If it was deleted, run '
     + `mkdir ${known.dir} and sync again to create a run from the remaining data`)

@@ -3,7 +3,6 @@
  * full disk. Without it, a run whose aggregator is away or cannot write appears to have nothing pending.
  */
 import { readdirSync, realpathSync } from 'node:fs'
-import { hostname } from 'node:os'
 import { dirname, join } from 'node:path'
 import { Entry, jsonOf, scanEntries, type FactsBody, type OriginBody } from '../../agent/spool/core-spool.ts'
 import { PICTURE_FRESH_MS } from '../../aggregator/limits.ts'
@@ -14,6 +13,7 @@ import { fullDiskRemedy, listDiskFaults, type DiskFault } from '../../journal/di
 import { isInMemory, listJournals, openReader, pendingDirs, shmDir } from '../../journal/index.ts'
 import { fullDiskIn, fullDiskText, isFull } from '../../ledger/full-disk.ts'
 import { SPOOL_FILE_BYTES } from '../../base/limits.ts'
+import { hostName } from '../../base/platform.ts'
 import { END_LOOK_MS } from '../../delivery/limits.ts'
 import { FRAME_BYTES_MAX } from '../../wire/limits.ts'
 import type { Origin } from '../../record/index.ts'
@@ -149,7 +149,7 @@ export function findFullDisk(
 
 /** While the ledger takes nothing, agents cannot reconnect, and their counts stop. */
 const otherNodes = (status: RunStatus | null): string | null =>
-  status?.members.some(({ host, state }) => state === 'live' && host !== hostname()) === true
+  status?.members.some(({ host, state }) => state === 'live' && host !== hostName()) === true
     ? 'the counts of other nodes may be outdated' : null
 
 /** The fault, and what it means for the counts. */

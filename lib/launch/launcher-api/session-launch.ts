@@ -1,10 +1,11 @@
 /** One `session.run()`: the workers of `rankzero run --nproc`, for a launcher. */
 import { randomUUID } from 'node:crypto'
 import { existsSync, statSync } from 'node:fs'
-import { hostname, tmpdir } from 'node:os'
+import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { monotonicMs, sleep } from '../../base/clock.ts'
 import { RankzeroError } from '../../base/errors.ts'
+import { hostName } from '../../base/platform.ts'
 import { END_POLL_MS } from '../../delivery/limits.ts'
 import { isInMemory, shmDir } from '../../journal/index.ts'
 import { removeFile } from '../../journal/process.ts'
@@ -128,7 +129,7 @@ function checkCommand(command: readonly string[], cwd: string, env: NodeJS.Proce
 /** Exceptions reach the run's status shortly after the exit. */
 async function describe(failed: readonly Exit[], job: Supervision): Promise<WorkerFailure[]> {
   for (const until = monotonicMs() + EXCEPTION_WAIT_MS; failed.length > 0; await sleep(END_POLL_MS)) {
-    const known = (await job.failures()).filter(({ host }) => host === hostname())
+    const known = (await job.failures()).filter(({ host }) => host === hostName())
     const all = failed.map(({ rank, pid, exit: exitCode, signal: signalCode }) => {
       const exception = known.findLast((one) => one.pid === pid && one.rank === rank)?.error ?? null
       return { rank, pid, exitCode, signalCode, exception }

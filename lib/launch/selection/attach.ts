@@ -1,7 +1,7 @@
 /** The supervisor's call of `rankzero attach` (cli/attach/index.ts), which finds the run to continue. */
 import { randomBytes } from 'node:crypto'
-import { hostname } from 'node:os'
 import { RankzeroError, type ErrorCode } from '../../base/errors.ts'
+import { hostName } from '../../base/platform.ts'
 import { say } from '../../base/terminal.ts'
 import { signatureOf } from '../../lock/core-requeue.ts'
 import { restartCount } from '../../lock/resume.ts'
@@ -87,7 +87,7 @@ export async function attachJob(
     source: 'supervisor',
     pid: process.pid,
     meeting: part.kind === 'join' ? part.meeting : randomBytes(16).toString('hex'),
-    rank: among.task ?? (part.kind === 'join' ? hostname() : 0),
+    rank: among.task ?? (part.kind === 'join' ? hostName() : 0),
     signature: commandSignature(options),
     'world-size': among.task === null ? 1 : among.sizes.worldSize,
   }

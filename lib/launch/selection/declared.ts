@@ -1,9 +1,8 @@
 /** Keeps a second job out of a run whose nodes are declared, and tells undeclared nodes how to join. */
-import { hostname } from 'node:os'
 import { sleep, wallMs } from '../../base/clock.ts'
 import { RankzeroError } from '../../base/errors.ts'
 import { WORLD_SIZE_MAX } from '../../base/limits.ts'
-import { isRunning, procStart } from '../../base/platform.ts'
+import { hostName, isRunning, procStart } from '../../base/platform.ts'
 import { jsonAside } from '../../base/subprocess.ts'
 import { say } from '../../base/terminal.ts'
 import { addToJobLog, jobRunsPath, readJobLog, type SeatLine } from '../../journal/job-runs.ts'
@@ -29,8 +28,8 @@ export function integerOption(name: string, value: number, first: number, last =
 export function withNodesAdvice(error: unknown): unknown {
   if (!(error instanceof RankzeroError)) return error
   const { code, message, remedy, detail } = error
-  const { host = hostname() } = (detail?.['holder'] ?? {}) as { host?: string }
-  if (host === hostname()) return error
+  const { host = hostName() } = (detail?.['holder'] ?? {}) as { host?: string }
+  if (host === hostName()) return error
   const advice = `${remedy}. If this is another node of that job, ${DECLARE_NODES}`
   return new RankzeroError(code, message, advice, { detail })
 }
@@ -69,7 +68,7 @@ function localHolder(path: string): string | null {
 /** A lost node is replaced, so only a status that is still being written counts. */
 async function remoteHolder({ dir }: DaemonPlace, meeting: string): Promise<string | null> {
   const head = await jsonAside<Endpoint>(sharedPath(dir, meeting), { own: true })
-  if (head === null || head.hostname === hostname() || head.adopted === true) return null
+  if (head === null || head.hostname === hostName() || head.adopted === true) return null
   const read = (): Promise<RunStatus | null> => jsonAside<RunStatus>(statusPath(head.dir))
   const [first, begun] = [await read(), wallMs()]
   while (first?.state === 'live' && wallMs() - Math.min(begun, first.updatedAt) < KEY_FREE_MS) {

@@ -1,7 +1,6 @@
 import { execFile } from 'node:child_process'
-import { hostname } from 'node:os'
 import { promisify } from 'node:util'
-import { listProcesses } from '../../base/platform.ts'
+import { hostName, listProcesses } from '../../base/platform.ts'
 import { SLURM_ANSWER_MS } from '../limits.ts'
 import { messageOf } from '../../base/errors.ts'
 import { stepOf, targetsOf, type ProcessNode, type Target } from './core-targets.ts'
@@ -22,7 +21,7 @@ async function stopStep({ pid }: Target, env: NodeJS.ProcessEnv): Promise<void> 
   const options = { env, timeout: SLURM_ANSWER_MS }
   try {
     const { stdout } = await run('scontrol', ['show', 'step'], options)
-    const step = stepOf(stdout, hostname(), pid)
+    const step = stepOf(stdout, hostName(), pid)
     if (step === null) return term(pid)
     await run('scancel', ['--signal=TERM', step], options)
   } catch (error) {

@@ -1,6 +1,7 @@
 /** The client's part in a launch whose nodes each have their own `rankzero run` (rank/peers.ts). */
-import { hostname, networkInterfaces } from 'node:os'
+import { networkInterfaces } from 'node:os'
 import { sleepSync, wallMs } from '../../base/clock.ts'
+import { hostName } from '../../base/platform.ts'
 import { addToJobLog, jobRunsPath, nodesScope, readJobLog, type NodeLine } from '../../journal/job-runs.ts'
 import { identify, meetingOfRun, nodeClaimOf, parseOwner, peerMeeting } from '../../rank/index.ts'
 import { HEAD_WAIT_MS, JOB_LOG_POLL_MS } from '../limits.ts'
@@ -25,7 +26,7 @@ export function withHead({ env, facts, identity, given }: Caller): NodeJS.Proces
   if (run === own) return env
   return {
     ...env,
-    ...(env.RANKZERO_HEAD === hostname() && { RANKZERO_HEAD: undefined }),
+    ...(env.RANKZERO_HEAD === hostName() && { RANKZERO_HEAD: undefined }),
     RANKZERO_RUN: run ?? '',
     RANKZERO_PEER_OF: run === null ? job : meetingOfRun(run, facts.uid),
   }
@@ -43,5 +44,5 @@ function headRun(path: string, scope: string, waits: boolean, own: string): stri
 
 /** Without DNS, which may hang. If an alias hides the head node, the supervisor notices its rank 0. */
 const isOwnHost = (host: string): boolean =>
-  host.split('.')[0] === hostname().split('.')[0] ||
+  host.split('.')[0] === hostName().split('.')[0] ||
   Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === host))

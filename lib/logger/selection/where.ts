@@ -1,6 +1,5 @@
 /** Which run this process begins: its claim, and the job's log. rank/placement.ts has the rule. */
 import { randomBytes } from 'node:crypto'
-import { hostname } from 'node:os'
 import { isMainThread, threadId } from 'node:worker_threads'
 import {
   addToJobLog, jobRunsPath, readJobLog, type JobLine, type LoggedClaim,
@@ -12,6 +11,7 @@ import {
   trialBase, type Env, type Facts, type Identity, type Meeting, type Owner, type Placement, type RunClaim,
 } from '../../rank/index.ts'
 import { present } from '../../base/assert.ts'
+import { hostName } from '../../base/platform.ts'
 import { isSupervised } from '../facts.ts'
 import { awaitDecision, hasMissedLaunch, needsDecision, UNANSWERED, UNDECIDED } from './decision.ts'
 
@@ -235,7 +235,7 @@ export function environmentOf(where: Where, env: Env, { rank, localRank }: Ident
   if (where.isLocal) delete own.RANKZERO_HEAD
   // The supervisor's node may have no rank, and would then never hear of this run.
   const isHeadNode = where.base !== where.home && where.launch === null && rank === localRank
-  return isHeadNode && own.RANKZERO_HEAD ? { ...own, RANKZERO_HEAD: hostname() } : own
+  return isHeadNode && own.RANKZERO_HEAD ? { ...own, RANKZERO_HEAD: hostName() } : own
 }
 
 /** The run is open: the next one of this process is another. `exit`: it is over. */

@@ -6,7 +6,7 @@
  * Invariants: it claims nothing that only a live aggregator knows: backends at work, health; a further
  * reading takes only what came since.
  */
-import { hostname } from 'node:os'
+import { hostName } from '../../base/platform.ts'
 import { readChosen } from '../../backend/index.ts'
 import type { Ledger } from '../../ledger/index.ts'
 import { readEndpoint } from '../../ledger/run-directory.ts'
@@ -64,7 +64,7 @@ export class LedgerStatus {
       outboxes: Object.keys(readChosen(meta)).map(viewOf), denied: 0, fault: '',
     }, state.latestAt)
     const head = readEndpoint(this.#dir)
-    const host = head?.hostname ?? [...state.heads].at(-1) ?? hostname()
+    const host = head?.hostname ?? [...state.heads].at(-1) ?? hostName()
     const { pid, procStart } = head ?? { pid: 0, procStart: 0 }
     const supervisors = picture.processes.filter(({ role }) => role === 'supervisor')
     return {

@@ -1,8 +1,7 @@
 import { existsSync } from 'node:fs'
-import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { least } from '../../base/extremes.ts'
-import { ANY_START } from '../../base/platform.ts'
+import { ANY_START, hostName } from '../../base/platform.ts'
 import { CHECKS_OFF, checksOffField, offWithoutProc } from '../../diagnosis/engine/checks-off.ts'
 import { PHASE_TIMES, phasesField } from '../../diagnosis/phases/tracker.ts'
 import { isOfEntries, isOfEvents, takesFilesOnly } from '../../backend/index.ts'
@@ -126,7 +125,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
   const times = { startedAt, endedAt: settled?.endedAt ?? endedAt }
   return {
     run, key: session.key, project: session.project, name: beside.name ?? session.name,
-    dir, host: hostname(), term, state: session.state, status: session.status ?? settled?.status ?? null,
+    dir, host: hostName(), term, state: session.state, status: session.status ?? settled?.status ?? null,
     reason: session.reason, fault: fault || null, ...session.aliases?.[0] && { aliases: session.aliases },
     ...damages.length === 0 ? {} : { damages }, ranks: largestWorldSize(state.roster, state.timeline),
     ledger: { entries: state.pos, ...identityOf(ledgerPath(dir)) },
@@ -141,8 +140,8 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
       ...supervisors.map(({ origin }) => processOf('supervisor', origin)),
       // Without its start time, a later container of this host name would find the agent's PID alive.
       ...agents.map(({ host, pid }) =>
-        ({ role: 'agent', host, pid, procStart: host === hostname() ? procStart(pid) : 0 })),
-      { role: 'aggregator', host: hostname(), pid: process.pid, procStart: procStart(process.pid) },
+        ({ role: 'agent', host, pid, procStart: host === hostName() ? procStart(pid) : 0 })),
+      { role: 'aggregator', host: hostName(), pid: process.pid, procStart: procStart(process.pid) },
     ],
     members: memberRows(workers, books, now), ...omittedField(state),
     params: state.params(), ...group === null ? {} : { group }, ...notes === null ? {} : { notes },

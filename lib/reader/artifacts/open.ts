@@ -1,11 +1,12 @@
 import { existsSync } from 'node:fs'
-import { hostname, userInfo } from 'node:os'
+import { userInfo } from 'node:os'
 import { resolve } from 'node:path'
 import { labelerOf } from '../../artifact/core-projects.ts'
 import { storeOf } from '../../artifact/index.ts'
 import { hasRegistry, openRegistry, type Registry, type Version } from '../../artifact/registry.ts'
 import { findSetting, type Sources } from '../../config/find.ts'
 import { RankzeroError } from '../../base/errors.ts'
+import { hostName } from '../../base/platform.ts'
 import { sourceOf } from '../../ledger/source.ts'
 
 /** Closes it after the work. @throws RankzeroError NO_SUCH_ARTIFACT: there are none. */
@@ -64,8 +65,8 @@ export function versionOf(registry: Registry, reference: string, project?: strin
 /** As the audit names people. */
 export function whoAmI(): string {
   try {
-    return `${userInfo().username}@${hostname()}`
+    return `${userInfo().username}@${hostName()}`
   } catch {
-    return `user ${process.getuid?.() ?? '?'}@${hostname()}`
+    return `user ${process.getuid?.() ?? '?'}@${hostName()}`
   }
 }

@@ -2,6 +2,7 @@
 
 Nothing here raises but own_directory. lib/base/platform.ts does the same for Node.
 """
+import functools
 import os
 import stat
 from typing import List, Mapping, NamedTuple, Tuple, Union
@@ -112,6 +113,26 @@ def _namespace_inode(kind: str) -> int:
     except OSError as error:
         raise_if_foreign(error)
         return 0
+
+
+def _host_scope() -> str:
+    """The same in all processes that have the same host name, whatever it is changed to."""
+    return "%s/%d" % (boot_id(), _namespace_inode("uts"))
+
+
+@functools.lru_cache(maxsize=None)
+def host_name() -> str:
+    """The name that the job's first process has pinned. A laptop's own name changes with the network."""
+    pid, scope, name = (os.environ.get("RANKZERO_HOST_NAME", "").split(":", 2) + ["", ""])[:3]
+    # Launchers also pass variables to other hosts and into containers, where the name does not apply.
+    if name and scope == _host_scope() and pid.isascii() and pid.isdigit() and is_running(int(pid), 0):
+        return name
+    return os.uname().nodename
+
+
+def pin_host_name() -> None:
+    """Gives `host_name()` to the children of this process."""
+    os.environ["RANKZERO_HOST_NAME"] = "%d:%s:%s" % (os.getpid(), _host_scope(), host_name())
 
 
 def read_facts() -> Facts:

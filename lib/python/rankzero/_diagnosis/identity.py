@@ -6,7 +6,7 @@ import sys
 import time
 from typing import Any, Dict, Mapping, Optional, Tuple
 
-from .._base.process import proc_file, read_facts
+from .._base.process import host_name, proc_file, read_facts
 from .._rank.detect import DEFAULT_ROLE, SINGLE, identify
 from .._rank.launchers import LAUNCHER_NAMES
 from .._rank.role import role_of
@@ -83,7 +83,7 @@ def of_process() -> Fields:
         "procStart": facts.proc_start,
         "pidns": facts.pidns,
         "bootId": facts.boot_id,
-        "node": os.uname().nodename,
+        "node": host_name(),
         "startedAt": round(time.time() * 1000),
     }
 

@@ -14,7 +14,7 @@ from typing import Any, Callable, Dict, Mapping, Optional, Sequence, Union
 from .._base import active_run
 from .._base.bounded_io import read_aside
 from .._base.messages import say_line
-from .._base.process import read_facts
+from .._base.process import host_name, pin_host_name, read_facts
 from .._base.settings import is_disabled, read_settings
 from .._base.texts import as_utf8
 from .._base.values import plain
@@ -339,6 +339,7 @@ def _shared_key(who: Who, options: Mapping[str, Any]) -> Optional[str]:
 
 
 def _who(options: Mapping[str, Any], explicit: Explicit) -> Who:
+    pin_host_name()
     facts = read_facts()
     env = with_mark(with_supervisor_above(_environment(), facts))
     is_beside = options.get("is_separate") and not options.get("is_trial")
@@ -360,7 +361,7 @@ def _who(options: Mapping[str, Any], explicit: Explicit) -> Who:
     def say(line: str) -> None:
         say_line(identity.rank, line)
 
-    return Who(env, facts, identity, os.uname().nodename, named_of(options), say)
+    return Who(env, facts, identity, host_name(), named_of(options), say)
 
 
 def _has_its_rank(owner: Owner, identity: Identity) -> bool:

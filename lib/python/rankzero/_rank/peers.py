@@ -10,7 +10,7 @@ from typing import Any, Callable, Dict, Mapping, Optional
 
 from .._base.digest import digest_of
 from .._base.limits import HEAD_WAIT_MS, JOB_LOG_POLL_MS
-from .._base.process import Facts, proc_file
+from .._base.process import Facts, host_name, proc_file
 from .claim import master_of
 from .detect import Identity, identify, parse_owner
 from .job import trial_base
@@ -97,7 +97,7 @@ def with_head(env: Mapping[str, str], facts: Facts, identity: Identity, waits: s
     run = _head_run(path, scope, waits == "always", env.get("RANKZERO_RUN", ""))
     if run == env.get("RANKZERO_RUN", ""):
         return own
-    if own.get("RANKZERO_HEAD") == os.uname().nodename:
+    if own.get("RANKZERO_HEAD") == host_name():
         del own["RANKZERO_HEAD"]
     return {**own, "RANKZERO_RUN": run or "", PEER_OF: digest_of("run", run, str(facts.uid)) if run else job}
 
@@ -115,6 +115,6 @@ def _head_run(path: str, scope: str, waits: bool, own: str) -> Optional[str]:
 
 def _is_own_host(host: str) -> bool:
     """Knows its name and IPv4 addresses. If that hides the head node, the supervisor notices its rank 0."""
-    if host.split(".", maxsplit=1)[0] == os.uname().nodename.split(".")[0]:
+    if host.split(".", maxsplit=1)[0] == host_name().split(".", maxsplit=1)[0]:
         return True
     return host in re.findall(r"-- (\S+)\n\s+/32 host LOCAL", proc_file("net/fib_trie"))

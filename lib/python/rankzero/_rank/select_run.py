@@ -3,7 +3,7 @@ import os
 from typing import Any, Dict, List, Mapping, NamedTuple, Optional, Tuple
 
 from .._base.messages import say_line
-from .._base.process import Facts, is_running
+from .._base.process import Facts, host_name, is_running
 from .claim import command_digests, start_of, step_of
 from .command import RAY, command_words, spawner_pid
 from .decision import UNANSWERED, UNDECIDED, await_decision, has_missed_launch, needs_decision
@@ -255,7 +255,7 @@ def environment_of(where: Where, env: Mapping[str, str], identity: Identity) -> 
         own.pop("RANKZERO_HEAD", None)
     elif where.base != where.home and where.launch is None and identity.rank == identity.local_rank:
         # The supervisor's node may have no rank, and would then never hear of this run.
-        own.update({"RANKZERO_HEAD": os.uname().nodename} if "RANKZERO_HEAD" in own else {})
+        own.update({"RANKZERO_HEAD": host_name()} if "RANKZERO_HEAD" in own else {})
     return own
 
 
