@@ -70,8 +70,8 @@ def complaints(root: str) -> List[str]:
         found.append("this commit has no tag %s: check that out, or make it with git tag -a %s" % (tag, tag))
     # test/setup/all.js writes this file, for the tree that it has tested.
     tree = _git(root, "rev-parse", "HEAD^{tree}")
-    if not os.path.exists(os.path.join(root, ".cache", "test-all", tree, "passed")):
-        found.append("the full test suite has not passed on this commit: run npm run test:all")
+    if not os.path.exists(os.path.join(root, ".cache", "test-all", "passed-" + tree)):
+        found.append("the full test suite has not passed on this commit: run npm run test:all -- --release")
     return found
 
 

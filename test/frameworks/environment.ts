@@ -8,8 +8,12 @@ import { join, resolve } from 'node:path'
 import { CACHE, VENV } from '../setup/stamps.js'
 import { keyOf, makeSteps } from '../setup/steps.js'
 import { exclusive } from '../setup/exclusive.ts'
+import { sized } from '../setup/tier.ts'
 
 export type Age = 'newest' | 'oldest'
+
+/** The versions of each library that the running tier tests. */
+export const AGES = sized<Age[]>({ long: ['newest'], full: ['newest', 'oldest'] })
 
 const LISTS = join(import.meta.dirname, 'requirements')
 const STUBS = join(import.meta.dirname, '../setup/cuda_stubs.py')
@@ -25,9 +29,9 @@ const FIRST_USE: Record<string, string> = {
 /** More than an installation ever took; this (ms) is for one that hangs. */
 const INSTALL_MS = 1_500_000
 
-/** Of the framework, the lists that there are. */
+/** Those of AGES for which the framework has a list. */
 export const agesOf = (framework: string): Age[] => {
-  const ages = (['newest', 'oldest'] as const).filter((age) => existsSync(listOf(framework, age)))
+  const ages = AGES.filter((age) => existsSync(listOf(framework, age)))
   if (ages.length === 0) throw new Error(`${LISTS} has no list for ${framework}`)
   return ages
 }

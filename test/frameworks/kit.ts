@@ -129,7 +129,7 @@ type Tests = (scripts: () => Scripts, age: Age) => void
 /** Tests that need other libraries in versions that the framework's oldest one does not support. */
 export const ofNewest = (framework: string, tests: Tests): void => ofEachAge(framework, tests, ['newest'])
 
-/** The tests of a framework, with its newest version and with the oldest that its guide names. */
+/** The tests of a framework, with its newest version, and in the full tier with its oldest too. */
 export function ofEachAge(framework: string, tests: Tests, ages = agesOf(framework)): void {
   for (const age of ages) describe(`${framework}, ${age}`, () => {
     let python: string

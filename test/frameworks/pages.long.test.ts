@@ -1,6 +1,7 @@
 /** The script and the commands of each framework's page, in every version that the page names. */
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { AGES } from './environment.ts'
 import { ofEachAge, removeDeepSpeedBuffers, Scripts } from './kit.ts'
 import { follow, prepare } from './pages-kit.ts'
 
@@ -37,7 +38,7 @@ ofEachAge(
   (scripts) => {
     it('trains and resumes as its page says', () => expectResumed(scripts(), 'pytorch'))
   },
-  ['oldest'],
+  AGES.filter((age) => age === 'oldest'),
 )
 
 it('the newest PyTorch trains and resumes as its page says', async () => {

@@ -5,7 +5,7 @@
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { VENV_PYTHON } from '../python/kit.ts'
-import { environment } from './environment.ts'
+import { AGES, environment } from './environment.ts'
 import { Scripts, upTo } from './kit.ts'
 import { withRealTrackers, withTake } from './sides.ts'
 
@@ -105,7 +105,9 @@ it('real wandb stores history for every sequence', () => {
 
 const PYTHONS = {
   'the real package': () => python,
-  'the oldest supported package': () => environment('wandb-alone', 'oldest'),
+  ...(AGES.includes('oldest') && {
+    'the oldest supported package': () => environment('wandb-alone', 'oldest'),
+  }),
   // The shared environment has no wandb.
   'the stand-in': () => VENV_PYTHON,
 }

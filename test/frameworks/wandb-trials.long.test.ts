@@ -2,13 +2,15 @@
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { VENV_PYTHON } from '../python/kit.ts'
-import { environment } from './environment.ts'
+import { AGES, environment } from './environment.ts'
 import { Scripts } from './kit.ts'
 
-describe.each([
+describe.each<[string, () => string | Promise<string>]>([
   ['the stand-in', () => VENV_PYTHON],
-  ['the real package', () => environment('wandb-alone', 'newest')],
-  ['the oldest package', () => environment('wandb-alone', 'oldest')],
+  ...AGES.map((age): [string, () => Promise<string>] => [
+    age === 'newest' ? 'the real package' : 'the oldest package',
+    () => environment('wandb-alone', age),
+  ]),
 ])('%s', (_, python) => {
   let place: Scripts
   beforeEach(async () => {

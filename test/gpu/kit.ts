@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path'
 import { describe, type TestContext } from 'vitest'
 import type { Finding, FindingKind } from '../../lib/record/diagnosis.ts'
 import type { RunStatus } from '../../lib/record/run-status.ts'
-import { environment } from '../frameworks/environment.ts'
+import { AGES, environment } from '../frameworks/environment.ts'
 import { WheelPlace } from '../packages/wheel.ts'
 import { VENV_PYTHON } from '../python/kit.ts'
 import { type Place, until, type Started } from '../scenario/harness.ts'
@@ -53,11 +53,12 @@ const CUDA_12: Backend = { python: () => environment('torch', 'oldest'), env: { 
 
 /** The jobs mostly sleep, so they run together. */
 export function onEachBackend(tests: (backend: Backend) => void): void {
-  describe.for([
-    ['nccl2', DEFAULT_BACKEND],
-    ['ProcessGroupNCCL', EARLIER_BACKEND],
-    ['PyTorch 2.5 for CUDA 12', CUDA_12],
-  ] as const)('%s', ([, backend]) => {
+  const backends = {
+    nccl2: DEFAULT_BACKEND,
+    ProcessGroupNCCL: EARLIER_BACKEND,
+    ...(AGES.includes('oldest') && { 'PyTorch 2.5 for CUDA 12': CUDA_12 }),
+  }
+  describe.for(Object.entries(backends))('%s', ([, backend]) => {
     describe('jobs', { concurrent: true }, () => {
       tests(backend)
     })

@@ -5,7 +5,8 @@ import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { scratch } from '../journal/helpers.ts'
 import { PYTHON } from '../python/kit.ts'
-import { Results, treeOf } from '../setup/results.js'
+import { Results } from '../setup/results.js'
+import { treeOf } from '../setup/sources.js'
 import { git, layOut, ROOT, snapshot } from './kit.ts'
 
 /** What Python code prints as JSON; `paths` are on PYTHONPATH. */
@@ -40,8 +41,10 @@ describe('a release', () => {
     expect(check()).toEqual([1, expect.stringMatching(untagged)])
     const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string }
     git(root, 'tag', `v${version}`)
-    const passAllTests = (): boolean => new Results(join(root, '.cache/test-all', treeOf(root))).conclude([])
-    const untested = 'release: the full test suite has not passed on this commit: run npm run test:all\n'
+    const results = new Results(join(root, '.cache/test-all/full.jsonl'))
+    const passAllTests = (): boolean => results.conclude([], treeOf(root))
+    const untested =
+      'release: the full test suite has not passed on this commit: run npm run test:all -- --release\n'
     writeFileSync(join(root, 'uncommitted'), '')
     passAllTests()
     rmSync(join(root, 'uncommitted'))

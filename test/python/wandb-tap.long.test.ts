@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { type Age, environment } from '../frameworks/environment.ts'
+import { AGES, type Age, environment } from '../frameworks/environment.ts'
 import { Scripts } from '../frameworks/kit.ts'
 
 const SCRIPT = join(import.meta.dirname, 'wandb_tap.py')
@@ -70,6 +70,8 @@ function testsOf(age: Age): void {
 describe('the newest wandb', () => {
   testsOf('newest')
 })
-describe('the oldest supported wandb', () => {
-  testsOf('oldest')
-})
+if (AGES.includes('oldest')) {
+  describe('the oldest supported wandb', () => {
+    testsOf('oldest')
+  })
+}

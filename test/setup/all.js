@@ -1,25 +1,32 @@
 /**
- * `npm run test:all [-- [--against COMMIT] PATTERN…]`: runs every check and test that has not yet passed on
- * these sources, or those whose name contains a pattern. It ends with a table of those, and exits with 0 if
- * they have passed. `--against` is for bench:guard.
+ * `npm run test:all [-- [--release] [--against COMMIT] PATTERN…]`: runs every check and test that has not yet
+ * passed on these sources, or those whose name contains a pattern. It ends with a table of those, and exits
+ * with 0 if they have passed. `--release` selects the full tier and adds bench:guard, as `--against` does.
  */
 import { spawnSync } from 'node:child_process'
 import { join, relative } from 'node:path'
 import { parseArgs } from 'node:util'
 import { startVitest } from 'vitest/node'
-import { Results, treeOf } from './results.js'
+import Overdue from './overdue.js'
+import { Results } from './results.js'
+import { readsPages, treeOf } from './sources.js'
 import { CACHE } from './stamps.js'
 import { ROOT, testFiles } from './tiers.js'
 
-process.env.RANKZERO_TESTS = 'full'
+const options = { release: { type: 'boolean' }, against: { type: 'string' } }
+const { values: flags, positionals: patterns } = parseArgs({ options, allowPositionals: true })
+const tier = flags.release ? 'full' : 'long'
+process.env.RANKZERO_TESTS = tier
 
-const tree = treeOf(ROOT)
-const results = new Results(join(CACHE, 'test-all', tree))
 // Lint runs the layer rules.
 const files = testFiles().filter((file) => file !== 'test/tidy.long.test.ts')
-const names = ['lint', ...files, 'bench:guard']
-const options = { against: { type: 'string' } }
-const { values: flags, positionals: patterns } = parseArgs({ options, allowPositionals: true })
+const names = ['lint', ...files, ...(flags.release || flags.against !== undefined ? ['bench:guard'] : [])]
+const tree = treeOf(ROOT)
+const code = treeOf(ROOT, { pages: false })
+const readers = new Set(['lint', ...files.filter((file) => readsPages(ROOT, file))])
+const results = new Results(join(CACHE, 'test-all', `${tier}-${code}.jsonl`), (name) =>
+  readers.has(name) ? tree : code,
+)
 const isChosen = (name) =>
   patterns.length === 0 ||
   (name === 'bench:guard' && flags.against !== undefined) ||
@@ -88,16 +95,17 @@ if (todo.size > 0 && succeeds('npm', 'run', 'prepare') && succeeds('node', 'test
     const vitest = await startVitest('test', pending, {
       root: ROOT,
       run: true,
-      reporters: ['default', recorder],
+      reporters: ['default', new Overdue(), recorder],
     })
     await vitest.close()
   }
   check('bench:guard', ...(flags.against === undefined ? [] : ['--against', flags.against]))
 }
 
+console.log(results.slowest(chosen))
 console.log(results.report(chosen))
+console.log(`this run took ${Math.round(process.uptime() / 60)} min`)
 const isUnchanged = treeOf(ROOT) === tree
-if (!isUnchanged)
-  console.error('The sources changed during the tests, so this run does not count for a release.')
-else results.conclude(names)
+if (!isUnchanged) console.error('The sources changed during the tests, so this run does not count. Run it again.')
+else if (flags.release) results.conclude(names, tree)
 process.exit(isUnchanged && results.pending(chosen).length === 0 ? 0 : 1)

@@ -3,8 +3,11 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { CACHE } from './stamps.js'
+import { currentTier } from './tiers.js'
 
-export const SUPPORTED = ['3.8', '3.9', '3.10', '3.11', '3.12', '3.13', '3.14']
+/** The oldest and the newest version, and in the full tier those between them. */
+export const SUPPORTED =
+  currentTier() === 'full' ? ['3.8', '3.9', '3.10', '3.11', '3.12', '3.13', '3.14'] : ['3.8', '3.14']
 /** A job may start these too, and rankzero must leave them alone. */
 export const UNSUPPORTED = ['2.7', '3.6']
 

@@ -1,16 +1,8 @@
-/** The results of `npm run test:all` for one state of the sources, kept on disk so that it can continue. */
-import { execFileSync } from 'node:child_process'
-import {
-  appendFileSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+/** The results of `npm run test:all`, kept on disk so that it can continue. */
+import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+
+const SLOWEST_SHOWN = 20
 
 /**
  * @typedef {object} Result
@@ -21,46 +13,33 @@ import { join } from 'node:path'
  * @property {number} seconds
  */
 
-/**
- * Git's ID of the working tree, uncommitted files included. In a clean checkout it is the tree of HEAD.
- * @param {string} root
- */
-export function treeOf(root) {
-  const folder = mkdtempSync(join(tmpdir(), 'rz-tree-'))
-  const options = { cwd: root, env: { ...process.env, GIT_INDEX_FILE: join(folder, 'index') } }
-  try {
-    execFileSync('git', ['read-tree', 'HEAD'], options)
-    execFileSync('git', ['add', '--all'], options)
-    return execFileSync('git', ['write-tree'], options).toString().trim()
-  } finally {
-    rmSync(folder, { recursive: true })
-  }
-}
-
 /** @param {Result | undefined} result */
 const isPassed = (result) => result !== undefined && result.failed.length + result.notRun.length === 0
 
 export class Results {
-  #folder
+  #file
+  #sourcesOf
   /** @type {Result[]} */
   #history = []
 
-  /** @param {string} folder */
-  constructor(folder) {
-    this.#folder = folder
-    mkdirSync(folder, { recursive: true })
-    const lines = existsSync(this.#file) ? readFileSync(this.#file, 'utf8').split('\n') : []
+  /**
+   * @param {string} file
+   * @param {(name: string) => string} sourcesOf identifies what a result depends on. One of other sources is
+   *   ignored.
+   */
+  constructor(file, sourcesOf = () => '') {
+    this.#file = file
+    this.#sourcesOf = sourcesOf
+    mkdirSync(dirname(file), { recursive: true })
+    const lines = existsSync(file) ? readFileSync(file, 'utf8').split('\n') : []
     for (const line of lines) {
       try {
-        this.#history.push(JSON.parse(line))
+        const result = JSON.parse(line)
+        if (result.sources === sourcesOf(result.name)) this.#history.push(result)
       } catch {
         // An interruption cut the line short, so its file runs again.
       }
     }
-  }
-
-  get #file() {
-    return join(this.#folder, 'results.jsonl')
   }
 
   /** @param {string} name */
@@ -71,7 +50,8 @@ export class Results {
   /** @param {Result} result */
   add(result) {
     this.#history.push(result)
-    appendFileSync(this.#file, `\n${JSON.stringify(result)}`)
+    const sources = this.#sourcesOf(result.name)
+    appendFileSync(this.#file, `\n${JSON.stringify({ ...result, sources })}`)
   }
 
   /** @param {string[]} names */
@@ -82,13 +62,24 @@ export class Results {
   /**
    * Writes the file that `npm run release` looks for, if all of `names` have passed, or else removes it.
    * @param {string[]} names
+   * @param {string} tree Git's ID of the tested tree
    */
-  conclude(names) {
-    const stamp = join(this.#folder, 'passed')
+  conclude(names, tree) {
+    const stamp = join(dirname(this.#file), `passed-${tree}`)
     const isComplete = this.pending(names).length === 0
     if (isComplete) writeFileSync(stamp, `${new Date().toISOString()}\n`)
     else rmSync(stamp, { force: true })
     return isComplete
+  }
+
+  /** @param {string[]} names */
+  slowest(names) {
+    const lines = names
+      .flatMap((name) => this.#latest(name) ?? [])
+      .toSorted((a, b) => b.seconds - a.seconds)
+      .slice(0, SLOWEST_SHOWN)
+      .map(({ name, seconds }) => `${String(Math.round(seconds)).padStart(6)} s  ${name}`)
+    return ['the slowest files:', ...lines].join('\n')
   }
 
   /**

@@ -1,9 +1,8 @@
-import { appendFileSync, existsSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { appendFileSync, existsSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { expect, it } from 'vitest'
 import { scratch } from '../journal/helpers.ts'
-import { git } from '../pypi/kit.ts'
-import { Results, treeOf, type Result } from './results.js'
+import { Results, type Result } from './results.js'
 
 const NAMES = ['test/a/passes', 'test/a/fails', 'test/b/skips', 'test/b/interrupted']
 const result = (name: string, more: Partial<Result> = {}): Result => ({
@@ -16,13 +15,13 @@ const result = (name: string, more: Partial<Result> = {}): Result => ({
 })
 
 function interruptedRun(): string {
-  const folder = scratch()
-  const results = new Results(folder)
+  const file = join(scratch(), 'results.jsonl')
+  const results = new Results(file)
   results.add(result('test/a/passes'))
   results.add(result('test/a/fails', { failed: ['one'] }))
   results.add(result('test/b/skips', { notRun: ['two'] }))
-  appendFileSync(join(folder, 'results.jsonl'), '\n{"name":"test/b/interrupted","pas')
-  return folder
+  appendFileSync(file, '\n{"name":"test/b/interrupted","pas')
+  return file
 }
 
 it('continues with what failed, was skipped or has no whole result', () => {
@@ -39,10 +38,13 @@ it('continues with what failed, was skipped or has no whole result', () => {
 })
 
 it('allows a release only while everything has passed, and names what passed on a retry', () => {
-  const folder = interruptedRun()
-  const state = (): boolean[] => [new Results(folder).conclude(NAMES), existsSync(join(folder, 'passed'))]
+  const file = interruptedRun()
+  const state = (): boolean[] => [
+    new Results(file).conclude(NAMES, 'tree'),
+    existsSync(join(dirname(file), 'passed-tree')),
+  ]
   expect(state()).toEqual([false, false])
-  const results = new Results(folder)
+  const results = new Results(file)
   for (const name of results.pending(NAMES)) results.add(result(name))
   expect(state()).toEqual([true, true])
   expect(results.report(NAMES).match(/^flaky: \S+/gm)).toEqual(['flaky: test/a/fails'])
@@ -50,18 +52,18 @@ it('allows a release only while everything has passed, and names what passed on 
   expect(state()).toEqual([false, false])
 })
 
-it('identifies the sources by the tree of HEAD, until a file is changed or added', () => {
-  const root = scratch()
-  git(root, 'init')
-  writeFileSync(join(root, '.gitignore'), 'ignored\n')
-  git(root, 'add', '.')
-  git(root, 'commit', '-m', 'first')
-  writeFileSync(join(root, 'ignored'), '')
-  const trees = [treeOf(root)]
-  expect(trees).toEqual([git(root, 'rev-parse', 'HEAD^{tree}').trim()])
-  for (const name of ['new', '.gitignore']) {
-    appendFileSync(join(root, name), 'changed\n')
-    trees.push(treeOf(root))
-  }
-  expect(new Set(trees).size).toBe(3)
+it('keeps only the results of unchanged sources, and lists the slowest first', () => {
+  const file = join(scratch(), 'results.jsonl')
+  const open = (pages: string): Results => new Results(file, (name) => (name === 'reader' ? pages : 'code'))
+  open('first').add(result('other', { seconds: 2 }))
+  open('first').add(result('reader', { failed: ['one'] }))
+  open('second').add(result('reader', { seconds: 30 }))
+  const names = ['other', 'reader']
+  expect(['first', 'second', 'third'].map((pages) => open(pages).pending(names))).toEqual([
+    ['reader'],
+    [],
+    ['reader'],
+  ])
+  expect(open('second').report(names)).not.toContain('flaky')
+  expect(open('second').slowest(names).match(/\d+ s +\w+/g)).toEqual(['30 s  reader', '2 s  other'])
 })

@@ -5,7 +5,10 @@
 import { readdirSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 
-/** @typedef {'quick' | 'long' | 'full'} Tier `npm test`, `npm run test:long` and `npm run test:all`. */
+/**
+ * @typedef {'quick' | 'long' | 'full'} Tier `npm test`; `npm run test:long` and `npm run test:all`; and
+ *   `npm run test:all -- --release`.
+ */
 
 /** @type {readonly Tier[]} */
 const TIERS = ['quick', 'long', 'full']
