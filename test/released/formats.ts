@@ -21,6 +21,9 @@ const MARKERS: [format: string, file: RegExp, text: RegExp][] = [
   ['project workspaces', /\.viewer-\w+\.json$/, /"project:.*:sections"/],
   ['stored cuts', /^runs\/.*\/ledger\.sqlite$/, /cut[^]{1,6}\{"/],
   ['bucket reservations', /^bucket\/.*\/\.artifacts\/index\.json$/, /"pending\\":\[\{/],
+  ['call results', /^runs\/.*\/ledger\.sqlite$/, /calls[^]{1,4}[0-9a-f]{32}/],
+  ['stops', /^runs\/.*\/ledger\.sqlite$/, /"type": ?"stopped"/],
+  ['Comet passes', /^runs\/.*\/ledger\.sqlite$/, /cometEpoch/],
   ['inboxes', /^bucket\/.*\/inbox\//, /score/],
 ]
 

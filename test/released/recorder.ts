@@ -37,7 +37,9 @@ async function record(commit: string): Promise<void> {
   try {
     for (const dir of [build, fixture]) mkdirSync(dir)
     execFileSync('sh', ['-ec', BUILD, 'sh', ROOT, commit], { cwd: build, stdio: 'inherit' })
-    copyFileSync(join(import.meta.dirname, 'train.py'), sandbox.path('train.py'))
+    for (const name of ['train.py', 'epochs.py']) {
+      copyFileSync(join(import.meta.dirname, name), sandbox.path(name))
+    }
     const recorder = new Recorder(release, sandbox, fixture)
     const expected = await recorder.directory()
     if (release.since('bucket 1')) expected.bucket = await recorder.bucket(await server.start())
@@ -76,12 +78,20 @@ class Recorder {
   async directory(): Promise<Expected> {
     const sandbox = this.#sandbox
     const run = await this.#train('state')
+    if (this.#release.since('stops')) await sandbox.run(job('--key stopped', 'stopped'))
+    if (this.#release.since('Comet passes')) {
+      await sandbox.run('run --key epochs --take comet -- python3 epochs.py')
+    }
     const dashboard = this.#release.since('saved views') && { dashboard: await this.#arrange() }
     const interrupted = sandbox.start(job('--key interrupted', 'interrupted'))
     await until('undelivered data', WAIT_MS, () => interrupted.stdout().includes('ready to be killed'))
     await sandbox.kill()
     this.#keep(/^(runs|shm|home|train\.py|state-.*)$/)
-    const stored = await this.#read(this.#commandsFor(run))
+    const stored = await this.#read([
+      ...this.#commandsFor(run),
+      ...(this.#release.since('stops') ? ['status stopped --json'] : []),
+      ...(this.#release.since('Comet passes') ? ['status epochs --json', 'export epochs --points'] : []),
+    ])
     await sandbox.run('sync --all')
     const synced = await this.#read(['export latest --points', 'audit latest --json'])
     return { directory: { run, stored, synced }, ...dashboard }

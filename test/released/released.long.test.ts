@@ -2,17 +2,20 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Browser } from 'playwright-core'
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { blobOf } from '../../lib/artifact/oci/manifests.ts'
+import { metricsOf } from '../../lib/backend/comet/core-values.ts'
 import { MANIFEST_FILE, MANIFEST_FORMAT, type Manifest } from '../../lib/derived/manifest.ts'
 import { SEGMENTS } from '../../lib/derived/segment-schema.ts'
 import { historyOf } from '../../lib/query/history.ts'
 import { openToRead } from '../../lib/query/index.ts'
+import { readRows } from '../../lib/query/streams/row-reader.ts'
 import { rowTablesOf } from '../../lib/query/tables/tables.ts'
 import type { Row } from '../../lib/record/row.ts'
+import type { RunStatus } from '../../lib/record/run-status.ts'
 import { STATE_FORMAT } from '../../lib/state/snapshot/format.ts'
 import { decodeTable, linesOf, range } from '../bucket/kit.ts'
 import { currentTier, ROOT } from '../setup/tiers.js'
@@ -119,6 +122,17 @@ async function expectRowTable(dir: string, rows: readonly Row[]): Promise<void> 
   expect(linesOf(table)).toEqual(linesOf(rows.map((row) => ({ ...row, role: row.role ?? 'default' }))))
 }
 
+function lossSentToComet(dir: string): object[] {
+  const ledger = openToRead(dir)
+  onTestFinished(() => ledger.close())
+  const sent = []
+  for (const row of readRows(ledger, 1, false, undefined, undefined, true)) {
+    if (row === 'idle') break
+    if (row !== 'busy' && row.metric === 'loss') sent.push(...metricsOf(row, 'none'))
+  }
+  return sent
+}
+
 /** The releases that introduced these formats. The full tier adds all later ones. */
 const releasesWith = (...wanted: Format[]): Release[] =>
   releases.filter(({ formats, since }) =>
@@ -156,6 +170,27 @@ describe('a runs directory', () => {
     },
   )
 
+  it.each(releasesWith('stops', 'Comet passes'))(
+    'of $commit has its stop and every epoch in its ledgers',
+    async (release) => {
+      const { sandbox, directory } = unpack(release)
+      const dirOf = (key: string): string => {
+        const [status] = directory.stored[`status ${key} --json`] as RunStatus[]
+        assert(status)
+        return sandbox.path('runs', status.run)
+      }
+      // Without these files, the status comes from the ledger.
+      for (const name of ['status.json', 'derived']) rmSync(join(dirOf('stopped'), name), { recursive: true })
+      expect(await sandbox.json('status stopped --json')).toMatchObject([{ requestedStop: { step: 2 } }])
+      expect(lossSentToComet(dirOf('epochs'))).toMatchObject([
+        { step: 0, epoch: 0, metricValue: 0 },
+        { step: 1, epoch: 0, metricValue: 1 },
+        { step: 0, epoch: 1, metricValue: 10 },
+        { step: 1, epoch: 1, metricValue: 11 },
+      ])
+    },
+  )
+
   it.each(releasesWith('artifact registry 1'))(
     'of $commit keeps its versions in a migration',
     async (release) => {
@@ -166,7 +201,7 @@ describe('a runs directory', () => {
     },
   )
 
-  it.each(releasesWith('ledger 2', 'artifact registry 1', 'checkpoint states'))(
+  it.each(releasesWith('ledger 2', 'artifact registry 1', 'checkpoint states', 'call results'))(
     'of $commit resumes, and keeps its artifacts',
     async (release) => {
       const { sandbox, directory } = unpack(release)

@@ -9,6 +9,7 @@ const RELEASES = {
   c8a74403: ['checkpoint states', 'saved views'],
   d45127af: ['bucket 1', 'stored cuts', 'row tables'],
   b0748a67: ['bucket reservations', 'inboxes', 'project workspaces'],
+  '415cf771': ['call results', 'stops', 'Comet passes'],
 } as const
 
 export type Format = (typeof RELEASES)[keyof typeof RELEASES][number]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import signal
+import subprocess
 import sys
 import time
 from pathlib import Path
@@ -81,10 +82,18 @@ def interrupted() -> None:
     os.kill(os.getpid(), signal.SIGSTOP)
 
 
+def stopped() -> None:
+    log(1, range(3))
+    assert not run.should_stop()
+    subprocess.run(["node", "system/rankzero/dist/cli/main.js", "stop", "stopped"], check=True)
+    wait_for(run.should_stop)
+
+
 TASKS: dict[str, Callable[..., None]] = {
     "first": first,
     "resume": resume,
     "interrupted": interrupted,
+    "stopped": stopped,
     "evaluate": lambda: run.log({"score": 0.75}, step=3),
     "upload": lambda: save(4, "late"),
 }
