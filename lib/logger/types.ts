@@ -256,8 +256,8 @@ export interface Bins {
 export type Classes = Iterable<number | bigint | boolean | string> | Tensor
 
 /**
- * This process's handle to the run, returned by `init()`. Its methods never throw or wait for other ranks;
- * problems are reported on stderr.
+ * This process's handle to the run, returned by `init()`. Problems are reported on stderr: only `use()`
+ * throws. Logging never waits for other ranks, but `shouldStop()` does, and so can `use()` and `wait()`.
  */
 export interface Run<Config extends object = Record<string, unknown>> {
   /** Role of this process, or `default`. */
@@ -283,7 +283,10 @@ export interface Run<Config extends object = Record<string, unknown>> {
   readonly dir: string | null
   /** The `config` passed to `init()`. Its keys keep their types, and any string can index it. */
   readonly config: Readonly<Config> & Readonly<Record<string, any>>
-  /** Summary of what this process has logged. Assign to a key to store a result with the run. */
+  /**
+   * Assigned results, and this process's `best` values. Unlike in Python, it lacks the last logged values.
+   * Assign to a key to store a result with the run.
+   */
   readonly summary: Summary
   /**
    * Logs metrics. Once the call returns, the values survive a crash of this process.
@@ -442,7 +445,7 @@ export interface Run<Config extends object = Record<string, unknown>> {
    * on one rank is enough.
    * @param options.step The step to continue from, which becomes the current step.
    * @param options.metrics Names or globs of the metrics that `step` refers to; no other metric changes.
-   * By default it refers to the metrics on its step axis, such as batches or epochs.
+   * By default it refers to the metrics of one step counter, such as batches or epochs.
    */
   resume(options: { step: number; metrics?: string | readonly string[] }): void
   /**

@@ -88,7 +88,8 @@ function sectionOf({ path, text }: Help, shared: ReadonlyMap<string, string>): s
     .join('\n\n')
   const omitted = (text.match(ENTRY) ?? [])
     .filter((entry) => !shown.includes(entry.trimEnd()))
-    .flatMap((entry) => /^--(?!dir |config )\S+/.exec(nameOf(entry)) ?? [])
+    // A line of prose can begin with a list of options too.
+    .flatMap((entry) => /^--(?!dir |config )[\w-]+(?= |$)/.exec(nameOf(entry)) ?? [])
   const options =
     omitted.length > 0 ? `Further options: ${omitted.map((name) => `\`${name}\``).join(', ')}.` : ''
   const heading = `${path.length > 1 ? '###' : '##'} rankzero ${path.join(' ')}`

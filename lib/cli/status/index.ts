@@ -41,7 +41,7 @@ Rank columns:
   host, pid  where the process runs
 
 Metric columns:
-  step       latest step; in a live run, the latest with all ranks; * marks a row that is not sealed yet
+  step       latest step; in a live run, the latest with all ranks; * marks a row that is not closed yet
   value      value reduced over all ranks
   min, max   lowest and highest value, and the rank that logged it
   ranks      ranks that contributed to the row / ranks expected

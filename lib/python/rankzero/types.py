@@ -397,7 +397,7 @@ class Run:
         Args:
             step: The step from which training continues. It becomes the current step.
             metrics: Names or globs of the metrics that `step` refers to; all others are left unchanged. By
-                default it refers to the metrics on its step axis, such as batches or epochs.
+                default it refers to the metrics of one step counter, such as batches or epochs.
         """
         raise NotImplementedError
 

@@ -155,8 +155,8 @@ function lineOf(
     end < 0 ? `nothing of ${namesOf(other)}` : `${namesOf(other)} up to step ${end}`,
   )
   return (
-    `the metrics have different step axes, and step ${step} was taken as a step of ${namesOf(axis)}. Kept: ` +
-    `that axis up to step ${Math.min(last, axis.top)}; ${where.join('; ')}. To be exact, save ` +
+    `the metrics have different step counters, and step ${step} was taken as a step of ${namesOf(axis)}. ` +
+    `Kept: that counter up to step ${Math.min(last, axis.top)}; ${where.join('; ')}. To be exact, save ` +
     'run.state_dict() in the checkpoint and pass it to run.load_state_dict() or init(fork_from=).'
   )
 }
