@@ -3,7 +3,7 @@
  *
  * A line of table.txt is a heading, or `trial | label | result | peers`. In the last two, `{measure}` is
  * rankzero's figure, `{measure@peer}` that of a peer, and `{measure@*}` those of all comparable peers.
- * README.md gets the lines before the first heading, and those with a missed budget.
+ * README.md gets the lines before the first heading, and the labels of the others with a missed budget.
  */
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
@@ -119,13 +119,15 @@ export function resultsTables(template, results) {
   assert(omitted.length === 0, `add these missed budgets to table.txt: ${omitted.join(', ')}`)
   const heading = lines.findIndex((line) => line.startsWith('| **'))
   const headlines = heading < 0 ? lines : lines.slice(0, heading)
+  const missed = lines.slice(headlines.length).filter((line) => line.includes(', missed)'))
   const isHeadline = ([trial]) => headlines.some((line) => line.endsWith(`\`${trial}\` |`))
   return {
     README: [
       tableOf(headlines),
       sourcesOf([...results].filter(isHeadline)),
       '### Missed budgets',
-      tableOf(lines.filter((line) => line.includes(', missed)'))),
+      'Besides the bold figures above, these [miss their budgets](details.md#results):',
+      missed.map((line) => `- ${line.split(' | ')[0].slice(2)}`).join('\n'),
     ].join('\n\n'),
     details: [tableOf(lines.slice(headlines.length)), sourcesOf(results)].join('\n\n'),
   }

@@ -63,12 +63,13 @@ test('a trial of another commit is named', () => {
   )
 })
 
-test('the README has the headlines and every miss, and the second page all but the headlines', () => {
+test('the README has the headlines and names every miss, and the second page all but the headlines', () => {
   const template = 't | First | a\nMore\nt | Missed | {time}\nt | Other | b'
   const pages = resultsTables(template, new Map([['t', resultOf({ rankzero: [5] }, '≤ 4')]]))
-  const labels = /First|Missed(?= \|)|Other/g
+  const labels = /First|Missed(?! budgets)|Other/g
   expect(pages.README.match(labels)).toEqual(['First', 'Missed'])
   expect(pages.details.match(labels)).toEqual(['Missed', 'Other'])
+  expect([pages.README, pages.details].map((page) => page.includes('5 s'))).toEqual([false, true])
 })
 
 test.each([
