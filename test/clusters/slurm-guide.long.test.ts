@@ -19,7 +19,7 @@ it('trains on two nodes, and continues the same run after a requeue', async () =
   })
   // Both nodes are this machine, and their names do not resolve.
   const env = {
-    ...prepare(place, 'docs/guide/slurm.md'),
+    ...prepare(place, 'docs/guide/frameworks/pytorch.md'),
     ...cluster.env,
     MASTER_ADDR: 'localhost',
   }

@@ -11,6 +11,7 @@ import { until } from '../scenario/harness.ts'
 import { hosts } from '../setup/netns.ts'
 
 const GUIDE = 'docs/guide/slurm.md'
+const SCRIPT = 'docs/guide/frameworks/pytorch.md'
 const WAIT_MS = 300_000
 const STEPS = 600
 
@@ -23,7 +24,7 @@ async function lab() {
     net.dispose()
     place.dispose()
   })
-  const env = { ...place.env, ...prepare(place, GUIDE), ...cluster.env, GLOO_SOCKET_IFNAME: 'eth0' }
+  const env = { ...place.env, ...prepare(place, SCRIPT), ...cluster.env, GLOO_SOCKET_IFNAME: 'eth0' }
   const path = (name: string): string => join(place.root, name)
   const read = (name: string): string => (existsSync(path(name)) ? readFileSync(path(name), 'utf8') : '')
   const shell = async (command: string): Promise<string> => {

@@ -5,6 +5,7 @@ import { expect } from 'vitest'
 import { blocksOf, commandsOf, expectShown, FILE_NAME } from '../pages.ts'
 import { RANKZERO, SITE } from '../packages/wheel.ts'
 import { VENV_PYTHON } from '../python/kit.ts'
+import type { Ended } from '../scenario/harness.ts'
 import type { Scripts } from './kit.ts'
 
 /** Returns an environment with the commands that pip would have installed, and writes the page's scripts. */
@@ -32,30 +33,32 @@ export function prepare(place: Scripts, page: string): NodeJS.ProcessEnv {
   }
 }
 
-/** `between` runs before the second command that has `--resume`, and can type commands of its own. */
+/** Types a page's commands. Resolves to a function that types further ones, which must succeed. */
 export async function follow(
   place: Scripts,
   page: string,
   env: NodeJS.ProcessEnv = {},
-  between?: (type: (command: string) => Promise<void>, resume: string) => Promise<void>,
-): Promise<void> {
+): Promise<(command: string) => Promise<void>> {
   const own = { ...prepare(place, page), ...env }
-  const commands = blocksOf(page)
-    .filter(({ language }) => language === 'console')
-    .flatMap(({ text }) => commandsOf(text))
-    .filter(({ command }) => !command.startsWith('pip install'))
-  expect(commands.length).toBeGreaterThan(2)
-  const type = async (command: string): Promise<void> => {
-    const { stdout, code } = await place.run(['/bin/bash', '-c', `exec 2>&1\n${command}`], own)
-    expect(code, `${command}\n${stdout}`).toBe(0)
-  }
-  const resume = commands.filter(({ command }) => command.includes('--resume'))[1]
+  const shell = (command: string): Promise<Ended> =>
+    place.run(['/bin/bash', '-c', `exec 2>&1\n${command}`], own)
+  const commands = commandsIn(page)
+  expect(commands.length).toBeGreaterThan(1)
   for (const one of commands) {
-    if (one === resume) await between?.(type, one.command)
-    const { stdout, code } = await place.run(['/bin/bash', '-c', `exec 2>&1\n${one.command}`], own)
+    const { stdout, code } = await shell(one.command)
     expect(code !== 0, `${one.command}\n${stdout}`).toBe(one.command.includes('--preempt-at'))
     expectShown(one, stdout)
     // The shape of an output ignores its numbers.
     if (one.command.endsWith('wc -l')) expect(stdout).toBe(one.shown)
   }
+  return async (command) => {
+    const { stdout, code } = await shell(command)
+    expect(code, `${command}\n${stdout}`).toBe(0)
+  }
 }
+
+export const commandsIn = (page: string): ReturnType<typeof commandsOf> =>
+  blocksOf(page)
+    .filter(({ language }) => language === 'console')
+    .flatMap(({ text }) => commandsOf(text))
+    .filter(({ command }) => !command.startsWith('pip install'))
