@@ -23,7 +23,7 @@ const rankzero = (...words) => spawn(process.execPath, [join(ROOT, 'dist/cli/mai
 })
 const TRAIN = [process.execPath, join(import.meta.dirname, 'train.js')]
 for (const seed of ['1', '2']) {
-  await Promise.all(['0.02', '0.05', '0.15', '6'].map((rate) => {
+  await Promise.all(['0.02', '0.05', '0.15', '0.4'].map((rate) => {
     const earlier = rankzero('run', '--nproc', '2', '--', ...TRAIN, rate, seed)
     earlier.stderr.pipe(process.stderr)
     return new Promise((done) => earlier.on('close', done))
@@ -42,7 +42,7 @@ const link = await new Promise((done) => {
 const browser = await chromium.launch({ executablePath: '/usr/bin/chromium', args: ['--no-sandbox'] })
 const page = await browser.newPage({ viewport: SIZE })
 await page.goto(link)
-for (const [name, hash] of [['run-page', new URL(link).hash], ['browser', '#/?smooth=0.6']]) {
+for (const [name, hash] of [['run-page', new URL(link).hash], ['browser', '#/?smooth=0.9']]) {
   await page.goto(new URL(hash, page.url()).href)
   await page.locator('.chart canvas').nth(2).waitFor()
   await page.locator('.chart[aria-busy=false]').nth(4).waitFor()
