@@ -70,8 +70,6 @@ function testsOf(age: Age): void {
 describe('the newest wandb', () => {
   testsOf('newest')
 })
-if (AGES.includes('oldest')) {
-  describe('the oldest supported wandb', () => {
-    testsOf('oldest')
-  })
-}
+describe.each(AGES.filter((age) => age === 'oldest'))('the %s supported wandb', (age) => {
+  testsOf(age)
+})

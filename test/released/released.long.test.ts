@@ -128,7 +128,7 @@ function lossSentToComet(dir: string): object[] {
   const sent = []
   for (const row of readRows(ledger, 1, false, undefined, undefined, true)) {
     if (row === 'idle') break
-    if (row !== 'busy' && row.metric === 'loss') sent.push(...metricsOf(row, 'none'))
+    if (row !== 'busy' && row.row.metric === 'loss') sent.push(...metricsOf(row, 'none'))
   }
   return sent
 }

@@ -106,6 +106,7 @@ console.log(results.slowest(chosen))
 console.log(results.report(chosen))
 console.log(`this run took ${Math.round(process.uptime() / 60)} min`)
 const isUnchanged = treeOf(ROOT) === tree
-if (!isUnchanged) console.error('The sources changed during the tests, so this run does not count. Run it again.')
+if (!isUnchanged)
+  console.error('The sources changed during the tests, so this run does not count. Run it again.')
 else if (flags.release) results.conclude(names, tree)
 process.exit(isUnchanged && results.pending(chosen).length === 0 ? 0 : 1)

@@ -65,5 +65,9 @@ it('keeps only the results of unchanged sources, and lists the slowest first', (
     ['reader'],
   ])
   expect(open('second').report(names)).not.toContain('flaky')
-  expect(open('second').slowest(names).match(/\d+ s +\w+/g)).toEqual(['30 s  reader', '2 s  other'])
+  expect(
+    open('second')
+      .slowest(names)
+      .match(/\d+ s +\w+/g),
+  ).toEqual(['30 s  reader', '2 s  other'])
 })

@@ -3,7 +3,6 @@
 A port of lib/rank/peers.ts and lib/logger/selection/peers.ts, which explain it.
 """
 
-import os
 import re
 import time
 from typing import Any, Callable, Dict, Mapping, Optional
