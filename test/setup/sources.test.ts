@@ -26,8 +26,13 @@ it('changes the ID of the code for every file but a page', () => {
   const root = scratch()
   git(root, 'init')
   git(root, 'commit', '--allow-empty', '-m', 'first')
-  const pages = ['README.md', 'docs/guide/a.md', 'docs/guide/a.png', 'test/sim/README.md']
-  const code = ['lib/a.ts', 'lib/python/SKILL.md', 'native/pypi/description.md', 'test/a.py']
+  const pages = ['README.md', 'docs/concepts.md', 'docs/guide/a.png', 'test/sim/README.md']
+  const code = [
+    'lib/a.ts',
+    'lib/python/rankzero/skills/rankzero/SKILL.md',
+    'native/pypi/description.md',
+    'test/a.py',
+  ]
   const changing = [...pages, ...code].filter((path) => {
     const before = treeOf(root, { pages: false })
     mkdirSync(dirname(join(root, path)), { recursive: true })
