@@ -90,8 +90,8 @@ export async function bundle(mutation = null, pace = 'small') {
     // Loading a module on demand takes real time, in which the simulator goes on with another process.
     transform(text, id) {
       if (relative(ROOT, id) !== 'lib/aggregator/storage/forking.ts') return null
-      const loaded = text.replace("import('../fork/index.ts')", 'Promise.resolve(forkModule)')
-      return { code: `${loaded}\nimport * as forkModule from '../fork/index.ts'`, map: null }
+      const loaded = text.replace("import('../../fork/index.ts')", 'Promise.resolve(forkModule)')
+      return { code: `${loaded}\nimport * as forkModule from '../../fork/index.ts'`, map: null }
     },
   }
   const built = await rolldown({ input: join(HERE, 'main.ts'), platform: 'node', plugins: [seams] })
