@@ -164,8 +164,7 @@ they are. A non-scalar loss, a tensor subclass and a device without streams are 
   include `epoch`. A parameter has only its last value, and nested names are joined with `|`. Models are
   [artifact versions](../guide/artifacts.md), not assets.
 - **`get_config().save()`** writes `.comet.config` without the API key and other credentials.
-- **`get_experiment_key()`** of a dict is Comet's. If only a run with the key of an earlier rankzero release
-  exists, it returns that key.
+- **`get_experiment_key()`** of a dict is Comet's.
 - Other methods of the API, other commands and other integrations are not supported.
 
 ## Attributes
