@@ -115,7 +115,7 @@ describe.concurrent('few requests are enough', () => {
       (await viewer.page.evaluate(async (run) => (await fetch(`api/status?run=${run}`)).json(), header.run))
         .metrics[0].step
     await viewer.chart('loss').waitFor()
-    await expect.poll(lastStep, { interval: 1000 }).toBeGreaterThan(await lastStep())
+    await context.expect.poll(lastStep, { interval: 1000 }).toBeGreaterThan(await lastStep())
     expect(viewer.complaints).toEqual([])
     await viewer.page.close()
     job.child.kill()

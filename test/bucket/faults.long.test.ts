@@ -19,7 +19,7 @@ describe.concurrent('a bucket', () => {
     await printed(job, /is unavailable.*Training continues/)
     a.proxy.answer = () => null
     await site.awaitStep(1)
-    await expect.poll(() => site.keys('.keys/')).toHaveLength(1)
+    await context.expect.poll(() => site.keys('.keys/')).toHaveLength(1)
     // Its credentials expire.
     a.proxy.answer = () => 403
     writeFileSync(site.stop, '')

@@ -35,9 +35,9 @@ export function useServer(kind: S3Kind = 'minio'): (context: TestContext) => Sit
     await server.kill()
     place.dispose()
   })
-  return ({ onTestFinished }) => {
-    const site = new Site(server, bucket)
-    onTestFinished(() => site.dispose())
+  return (context) => {
+    const site = new Site(server, bucket, context.expect)
+    context.onTestFinished(() => site.dispose())
     return site
   }
 }
@@ -65,11 +65,14 @@ export class Site {
   readonly server: S3Server
   readonly bucket: Bucket
   readonly #machines: Machine[] = []
+  /** The test's own, because the global `expect.poll` throws once any concurrent test has ended. */
+  readonly #expect: TestContext['expect']
   #skewMs = 0
 
-  constructor(server: S3Server, bucket: Bucket) {
+  constructor(server: S3Server, bucket: Bucket, ownExpect: TestContext['expect']) {
     this.server = server
     this.bucket = bucket
+    this.#expect = ownExpect
   }
 
   /** Machines from now on see the server's clock so far ahead that earlier holders count as gone. */
@@ -117,7 +120,7 @@ export class Site {
   /** Waits until the bucket has this step. */
   async awaitStep(step: number): Promise<void> {
     const last = async () => (await this.head())?.status?.lastSteps?.[0]?.step ?? -1
-    await expect.poll(last, { interval: 200 }).toBeGreaterThanOrEqual(step)
+    await this.#expect.poll(last, { interval: 200 }).toBeGreaterThanOrEqual(step)
   }
 
   /** What a glob over the objects with this start finds. */
