@@ -56,7 +56,7 @@ export function release(run: Acquired): void {
   lifetime.close()
   run.outboxes?.close()
   election.lockServers?.close()
-  election.uploader?.close()
+  election.uploader?.close(!lifetime.isFenced && run.intake?.agents.helloAt === -Infinity)
   run.parts?.close()
   run.progress?.clear()
   if (!lifetime.isFenced) run.status?.write(hasEnded ? 'last' : 'now')

@@ -9,7 +9,13 @@ export interface Own {
   holder: string
   /** The head that this directory last committed or was restored from. Null before the first. */
   known: { writer: string; pos: number; points: number } | null
+  /** The entries after `known` and up to this position came from the bucket itself, such as from its inbox. */
+  redundantUntil?: number
 }
+
+/** Up to this position, the ledger has no data that the bucket lacks. */
+export const storedUntil = (own: Own | null): number =>
+  Math.max(own?.known?.pos ?? 0, own?.redundantUntil ?? 0)
 
 export const newHolder = (): string => randomBytes(8).toString('hex')
 

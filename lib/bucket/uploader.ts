@@ -21,6 +21,7 @@ import { claimKey, type Claim } from './keys.ts'
 import { ALIASES_AT_ONCE, KEY_POLL_MS, LAST_COMMIT_MS, START_MS, URGENT_COMMIT_MS } from './limits.ts'
 import { ownSource, removeRun } from './manage.ts'
 import { Numbers } from './numbers.ts'
+import { storedUntil, writeOwn } from './own.ts'
 import { Publisher } from './publisher.ts'
 import { isLasting, RunStore } from './store.ts'
 import { Writer } from './writer.ts'
@@ -58,6 +59,9 @@ export class Uploader {
   readonly #isBrief: boolean
   #merging: Promise<void> | null = null
   #merged: number | undefined
+  /** A sync has taken a ledger whose data the bucket has in full. */
+  #wasStored = false
+  #appliedPos = 0
   /** Whether a refusal at startup can still stop the job before it trains. */
   readonly #mayRefuse: boolean
   /** The startup no longer waits for the bucket. */
@@ -113,6 +117,7 @@ export class Uploader {
     }))
     if (writer.source.own.known === null) return
     const pos = ledger.append([])
+    this.#wasStored = this.#isBrief && pos <= storedUntil(writer.source.own)
     await this.#atStart(async () => {
       const before = this.#isBrief ? (await readHead(this.store, writer.source.run))?.head?.header : undefined
       const mustYield = async (): Promise<boolean> =>
@@ -141,6 +146,7 @@ export class Uploader {
   }
 
   applied(entry: Entry, batch?: Batch): void {
+    this.#appliedPos = entry.pos
     const isUrgent =
       entry.type === 'note'
         ? URGENT_NOTES.has(entry.kind)
@@ -209,11 +215,24 @@ export class Uploader {
     if (!wasComplete) await this.finish(0)
   }
 
-  close(): void {
+  /** @param wasAlone No agent has connected, so this aggregator has received data only from the bucket. */
+  close(wasAlone: boolean): void {
     this.#stop()
+    if (wasAlone && this.#wasStored) this.#markRedundant()
     this.numbers.close()
     this.#followed = null
     this.store.close()
+  }
+
+  /** A job may overtake a sync. The ledger that the sync leaves must then not count as diverged. */
+  #markRedundant(): void {
+    const { own } = present(this.#writer, 'a writer after take()').source
+    if (this.#appliedPos <= storedUntil(own)) return
+    try {
+      writeOwn(this.#dir, { ...own, redundantUntil: this.#appliedPos })
+    } catch {
+      // The ledger is then kept, with a warning.
+    }
   }
 
   async #atStart(request: () => Promise<unknown>): Promise<void> {

@@ -13,7 +13,7 @@ import { LOG_SUFFIXES, UnlockedLedger } from '../ledger/unlocked.ts'
 import { fencePath } from '../lock/meeting.ts'
 import { editsPath } from '../query/edits.ts'
 import { isLive, type StoredHead } from './heads.ts'
-import { isStillOwn, readOwn } from './own.ts'
+import { isStillOwn, readOwn, storedUntil } from './own.ts'
 import type { RunStore } from './store.ts'
 
 export type Notify = (line: string) => void
@@ -103,7 +103,7 @@ function giveUp(dir: string, run: string, stored: StoredHead | null, notify: Not
   if (lock === null) return false
   try {
     if (!existsSync(ledgerPath(dir))) return true
-    if (stored === null || lastPosition(dir) > (readOwn(dir)?.known?.pos ?? 0)) {
+    if (stored === null || lastPosition(dir) > storedUntil(readOwn(dir))) {
       const kept = join(dir, '..', `.diverged-${run}-${wallMs()}`)
       renameSync(dir, kept)
       const what = isDeleted ? 'was deleted' : 'was continued on another machine'

@@ -156,6 +156,35 @@ print([one["type"] for one in rankzero.read(session.dir).follow(cursor="${events
     expect(await a.lossSteps()).toEqual(range(1000))
   })
 
+  it.for([
+    ['nothing', false],
+    ['the data that the bucket lacks', true],
+  ] as const)('keeps %s of a sync that a job has overtaken', async ([, hasOwnData], context) => {
+    const site = siteOf(context)
+    const a = await site.machine()
+    const job = a.job({ ...ENDLESS, saveAt: 200, checkpoint: site.checkpoint })
+    await site.awaitStep(1)
+    a.proxy.answer = () => 503
+    await printed(job, 'saved')
+    job.child.kill('SIGKILL')
+    for (const pid of a.processes()) kill(pid, 'SIGKILL')
+    a.proxy.answer = () => null
+    const syncing = hasOwnData ? a : await site.skipWait().machine()
+    let overtaking: Promise<unknown> | undefined
+    syncing.proxy.before = async ({ line }) => {
+      if (!/^PUT .*\.heads\//.test(line) || (await site.head())?.isBrief !== true) return
+      await (overtaking ??= (await site.skipWait().machine()).train({ steps: 1000 }))
+    }
+    await syncing.run(['sync'])
+    await expect(overtaking).resolves.toBeDefined()
+    await context.expect.poll(() => syncing.processes('aggregator')).toEqual([])
+    const { stderr } = await syncing.run(['runs'])
+    const kept = syncing.cached().filter((name) => name.startsWith('.diverged-'))
+    expect([kept.length, stderr !== '']).toEqual([Number(hasOwnData), hasOwnData])
+    for (const name of kept) expect(await syncing.lossSteps(join(syncing.cache, name))).toContain(199)
+    expect(await syncing.lossSteps()).toEqual(range(1000))
+  })
+
   it('gives a key to one of two first jobs, and holds it against a new run', async (context) => {
     const site = siteOf(context)
     const machines = await Promise.all([site.machine(), site.machine()])
