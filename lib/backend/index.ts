@@ -71,66 +71,47 @@ interface Traits {
   filesOnly?: true
 }
 
-/** A run pays for the code of a large backend only if it has that one. */
-type Kind = Traits & (Driver | { load: () => Promise<{ driver: Driver }> })
-
 /** Those that something is sent to. `local` is always there, and needs nothing. */
-const KINDS: Readonly<Record<string, Kind>> = {
+const TRAITS = {
+  jsonl: {},
+  tensorboard: { ofAssets: true },
+  comet: { keys: ['cometApiKey', 'cometHeaderValue'], ofVersions: true, ofAssets: true },
+  mlflow: { keys: ['mlflowToken', 'mlflowPassword', 'databricksToken'], ofVersions: true, ofAssets: true },
+  wandb: { keys: ['wandbApiKey'], ofAssets: true },
+  otlp: { keys: ['otlpHeaders', 'otlpMetricsHeaders', 'otlpLogsHeaders'] },
+  kafka: { keys: ['kafkaPassword', 'kafkaToken'], ofEntries: true },
+  s3: { ofAssets: true, ofVersions: true, filesOnly: true },
+  bucket: { ofAssets: true, ofVersions: true, filesOnly: true },
+  webhook: { keys: ['webhookUrl', 'webhookSecret'], ofEvents: true },
+} satisfies Record<string, Traits>
+const KINDS: Readonly<Record<string, Traits>> = TRAITS
+
+/**
+ * A run pays for the code of a large backend only if it has that one. The table is separate from the traits,
+ * so that the bundle of a process that delivers nothing contains no driver.
+ */
+const DRIVERS: Readonly<Record<keyof typeof TRAITS, Driver | (() => Promise<{ driver: Driver }>)>> = {
   jsonl: {
     place: ({ run, dir, settings: { jsonlDir } }) =>
       ({ file: jsonlDir === null ? join(dir, 'rows.jsonl') : join(jsonlDir, `${run}.jsonl`) }),
     open: ({ file = '' }) => jsonlBackend(file),
   },
-  tensorboard: {
-    ofAssets: true,
-    load: () => import('./tensorboard/driver.ts'),
-  },
-  comet: {
-    keys: ['cometApiKey', 'cometHeaderValue'],
-    ofVersions: true,
-    ofAssets: true,
-    load: () => import('./comet/driver.ts'),
-  },
-  mlflow: {
-    keys: ['mlflowToken', 'mlflowPassword', 'databricksToken'],
-    ofVersions: true,
-    ofAssets: true,
-    load: () => import('./mlflow/driver.ts'),
-  },
-  wandb: {
-    keys: ['wandbApiKey'],
-    ofAssets: true,
-    load: () => import('./wandb/driver.ts'),
-  },
-  otlp: {
-    keys: ['otlpHeaders', 'otlpMetricsHeaders', 'otlpLogsHeaders'],
-    load: () => import('./otlp/driver.ts'),
-  },
-  kafka: {
-    keys: ['kafkaPassword', 'kafkaToken'],
-    ofEntries: true,
-    load: () => import('./kafka/driver.ts'),
-  },
-  s3: {
-    ofAssets: true,
-    ofVersions: true,
-    filesOnly: true,
-    load: async () => (await import('./s3/driver.ts')).loadS3(),
-  },
-  bucket: {
-    ofAssets: true,
-    ofVersions: true,
-    filesOnly: true,
-    load: () => import('./s3/bucket.ts'),
-  },
+  tensorboard: () => import('./tensorboard/driver.ts'),
+  comet: () => import('./comet/driver.ts'),
+  mlflow: () => import('./mlflow/driver.ts'),
+  wandb: () => import('./wandb/driver.ts'),
+  otlp: () => import('./otlp/driver.ts'),
+  kafka: () => import('./kafka/driver.ts'),
+  s3: async () => (await import('./s3/driver.ts')).loadS3(),
+  bucket: () => import('./s3/bucket.ts'),
   webhook: {
-    keys: ['webhookUrl', 'webhookSecret'],
-    ofEvents: true,
     place: () => ({}),
     open: (_place, { keys, connect }) => webhookBackend(keys, connect),
     preflight: async (_place, _project, { keys }) => checkWebhook(keys),
   },
 }
+
+const isKnown = (name: string): name is keyof typeof TRAITS => Object.hasOwn(TRAITS, name)
 
 /** It has all points that the ledger has, whatever rows they are in. */
 export const isOfEntries = (name: string): boolean => KINDS[name]?.ofEntries === true
@@ -155,9 +136,9 @@ export type Drivers = ReadonlyMap<string, Driver>
 /** A name that only a newer version knows is left out: its backend stays pending. */
 export async function loadDrivers(names: readonly string[]): Promise<Drivers> {
   const drivers = new Map<string, Driver>()
-  for (const name of names.filter((one) => Object.hasOwn(KINDS, one))) {
-    const kind = KINDS[name]!
-    drivers.set(name, 'load' in kind ? await kind.load().then(({ driver }) => driver, unloadable) : kind)
+  for (const name of names.filter(isKnown)) {
+    const one = DRIVERS[name]
+    drivers.set(name, typeof one === 'function' ? await one().then(({ driver }) => driver, unloadable) : one)
   }
   return drivers
 }

@@ -21,10 +21,10 @@ function checkoutWithExample(into: string): string {
   for (const name of ['native', 'node_modules']) symlinkSync(join(ROOT, name), join(into, name))
   writeFileSync(join(into, 'lib/backend/tsv.ts'), file!)
   const index = join(into, 'lib/backend/index.ts')
-  const table = /^const KINDS.*\n/m
+  const table = /^const DRIVERS.*\n/m
   const before = readFileSync(index, 'utf8')
   expect(before).toMatch(table)
-  const after = before.replace(table, (line) => `${line}${kind}`)
+  const after = before.replace(table, (line) => `${line}${kind}`).replace(/^const TRAITS.*\n/m, '$&tsv: {},')
   writeFileSync(index, after.replace(/^import /m, "import { tsvBackend } from './tsv.ts'\nimport "))
   return into
 }
