@@ -152,6 +152,7 @@ for mode in ("disabled", None):
 assert seen == [False] * 7 and run.should_stop(lambda _: 2) is True`)
   const { code, stderr } = await place.run(['run', '--nproc=2', '--', PYTHON, 'train.py'])
   expect([code, stderr]).toEqual([0, expect.stringContaining('the ranks cannot agree')])
+  expect(stderr).toContain('rankzero: rank 0: should_stop(): it returns False')
 })
 
 it('stops two Node ranks for a launcher, but not its next attempt', async () => {

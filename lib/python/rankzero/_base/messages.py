@@ -25,5 +25,6 @@ def say_once(tracker: str, what: str, why: str) -> None:
         if (tracker + what) in _told:
             return
         _told.add(tracker + what)
-    line = "%s: %s: %s. Training continues; this warning is shown once." % (tracker, what, why)
+    subject = what if tracker == "rankzero" else "%s: %s" % (tracker, what)
+    line = "%s: %s. Training continues; this warning is shown once." % (subject, why)
     say_line(getattr(active_run.get(), "rank", None), line)
