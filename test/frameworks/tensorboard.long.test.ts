@@ -6,6 +6,7 @@ import { ofEachAge, onEach, RANKS, upTo } from './kit.ts'
 import {
   eventFilesIn, expectSameAsTensorBoard, QUIET, warningsOf,
 } from '../python/tensorboard-differential.ts'
+import { rounds } from '../setup/tier.ts'
 
 const LIGHTNING = `import lightning, torch
 class Model(lightning.LightningModule):
@@ -65,7 +66,7 @@ ofEachAge('tensorboard', (scripts) => {
     ['tensorboard', 100],
     ['tensorboard+', 200],
   ])('--take %s keeps what the event files keep', async (take, first) => {
-    const stderr = await expectSameAsTensorBoard(scripts(), scripts().python, take, [first, 60])
+    const stderr = await expectSameAsTensorBoard(scripts(), scripts().python, take, [first, rounds(60)])
     expect(warningsOf(stderr)).toEqual(['pr_curves', 'repeated step'])
   })
 

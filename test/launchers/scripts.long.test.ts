@@ -15,6 +15,7 @@ import {
 } from '../rank/scripts.ts'
 import { until, type Place } from '../scenario/harness.ts'
 import { hosts } from '../setup/netns.ts'
+import { rounds } from '../setup/tier.ts'
 import { launcherPlace } from './kit.ts'
 
 const WORKER = join(import.meta.dirname, 'script_line.py')
@@ -105,7 +106,7 @@ async function expectScript(script: Script, client: Client = 'python'): Promise<
   expect(faultsOf(script, storedRuns(place)), `${JSON.stringify(script)}\n${stderr}`).toEqual([])
 }
 
-it.each(Array.from({ length: 16 }, (_, i) => i + 1))('random script %i', (seed) =>
+it.each(Array.from({ length: rounds(16) }, (_, i) => i + 1))('random script %i', (seed) =>
   expectScript(generate(seed)),
 )
 

@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { read } from '../../lib/read.ts'
 import { envOf, PYTHON, script } from '../python/kit.ts'
+import { rounds } from '../setup/tier.ts'
 import { S3Server } from '../trackers/s3-server.ts'
 import { Place, random, SEED, sleep, until, type Ended } from './harness.ts'
 
@@ -168,7 +169,7 @@ while not os.path.exists("stop"):
 `
 
 // Each round copies the whole run while it grows, so more rounds take more jobs, not a longer one.
-const SEEDS = upTo(7).map((i) => SEED + i)
+const SEEDS = upTo(rounds(7)).map((i) => SEED + i)
 
 it.each(SEEDS)('files copied in random order and time give a prefix or an error (seed %i)', async (seed) => {
   const next = random(seed)

@@ -8,6 +8,7 @@ import type { Row } from '../../lib/state/types.ts'
 import { kafkaBackend } from '../../lib/backend/kafka/index.ts'
 import { accessOf, metricOf, streamOf, produce, valueAt, type Job } from '../backend/topic.ts'
 import { kill, Place, sleep, TRAINER, until, type Started } from '../scenario/harness.ts'
+import { sized } from '../setup/tier.ts'
 import { Broker, tokenFor, USER } from './kafka-broker.ts'
 
 let broker: Broker
@@ -168,10 +169,10 @@ it('makes up for a day', async () => {
   expect(existsSync(join(relayedTo(), day.run, 'tensorboard'))).toBe(true)
 })
 
-it('shares a job of 8,192 ranks among two relays', async () => {
+it('shares a job of many ranks among two relays', async () => {
   const job = {
     run: '20261224-100000.000-008192',
-    ranks: 8192,
+    ranks: sized({ long: 1024, full: 8192 }),
     metrics: 16,
     steps: 20,
     everyMs: 1000,
@@ -184,7 +185,7 @@ it('shares a job of 8,192 ranks among two relays', async () => {
     return relay('large', relayedTo(`relay-${n}`), '--partitions', `${n}`)
   })
   await Promise.all(relays.map(mustEnd))
-  console.log(`8,192 ranks on two relays: ${Math.round(performance.now() - begun)} ms`)
+  console.log(`${job.ranks} ranks on two relays: ${Math.round(performance.now() - begun)} ms`)
   const found = [0, 1].map((n) => {
     const runs = place.runs.call({ dir: relayedTo(`relay-${n}`) })
     expect(runs).toHaveLength(1)
