@@ -9,7 +9,7 @@ export interface Own {
   holder: string
   /** The head that this directory last committed or was restored from. Null before the first. */
   known: { writer: string; pos: number; points: number } | null
-  /** The entries after `known` and up to this position came from the bucket itself, such as from its inbox. */
+  /** The entries after `known`, up to this position, came from the bucket itself. */
   redundantUntil?: number
 }
 
