@@ -1,5 +1,6 @@
 /**
- * Many files and a large file, in bounded memory. The server needs 40 GB of disk while it joins the parts.
+ * Many files and a large file, in bounded memory. At full size, the server needs 40 GB of disk while it joins
+ * the parts.
  */
 import { readdirSync, readFileSync, renameSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -9,9 +10,10 @@ import { sha256Of } from '../../lib/s3/connection.ts'
 import { said } from '../artifact/kit.ts'
 import { withRegistry } from '../artifact/versions.ts'
 import { CLI } from '../scenario/harness.ts'
+import { sized } from '../setup/tier.ts'
 import { Lab, URI, type Machine } from './s3-lab.ts'
 
-const [FILES, BYTES] = [100_000, 20e9]
+const [FILES, BYTES] = sized<[number, number]>({ long: [5000, 1e9], full: [100_000, 20e9] })
 const timeout = 3_600_000
 const REPORT = 'data:text/javascript,'
   + 'process.on("exit", () => console.error(JSON.stringify(process.resourceUsage())))'
