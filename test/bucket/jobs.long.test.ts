@@ -2,16 +2,43 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { hostname } from 'node:os'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, type TestContext } from 'vitest'
+import { readOwn } from '../../lib/bucket/own.ts'
+import { ledgerPath } from '../../lib/ledger/run-paths.ts'
+import { UnlockedLedger } from '../../lib/ledger/unlocked.ts'
 import type { RunEvent } from '../../lib/read.ts'
 import { envOf, PYTHON, script } from '../python/kit.ts'
 import { applied, byKey } from '../query/followed.ts'
 import { kill } from '../scenario/harness.ts'
 import { sized } from '../setup/tier.ts'
-import { linesOf, printed, range, TRAINER, useServer } from './kit.ts'
+import { linesOf, printed, range, TRAINER, useServer, type Machine, type Site } from './kit.ts'
 
 const siteOf = useServer(sized({ long: 'minio', full: 'versitygw' }))
 const ENDLESS = { steps: 1e9, pauseMs: 20 }
+
+function isUploaded(dir: string): boolean {
+  const ledger = new UnlockedLedger(ledgerPath(dir))
+  try {
+    return ledger.last() === readOwn(dir)?.known?.pos
+  } finally {
+    ledger.close()
+  }
+}
+
+/** Runs `sync` while another machine takes the run and trains it to step 999. Returns the diverged copies. */
+async function overtakeSync(site: Site, syncing: Machine, context: TestContext) {
+  let overtaking: Promise<unknown> | undefined
+  syncing.proxy.before = async ({ line }) => {
+    if (!/^PUT .*\.heads\//.test(line) || (await site.head())?.isBrief !== true) return
+    await (overtaking ??= (await site.skipWait().machine()).train({ steps: 1000 }))
+  }
+  await syncing.run(['sync'])
+  await expect(overtaking).resolves.toBeDefined()
+  await context.expect.poll(() => syncing.processes('aggregator')).toEqual([])
+  const { stderr } = await syncing.run(['runs'])
+  const kept = syncing.cached().filter((name) => name.startsWith('.diverged-'))
+  return { kept, stderr }
+}
 
 describe.concurrent('a run in a bucket', () => {
   it('is resumed, forked and read by machines that share nothing else', async (context) => {
@@ -170,19 +197,39 @@ print([one["type"] for one in rankzero.read(session.dir).follow(cursor="${events
     for (const pid of a.processes()) kill(pid, 'SIGKILL')
     a.proxy.answer = () => null
     const syncing = hasOwnData ? a : await site.skipWait().machine()
-    let overtaking: Promise<unknown> | undefined
-    syncing.proxy.before = async ({ line }) => {
-      if (!/^PUT .*\.heads\//.test(line) || (await site.head())?.isBrief !== true) return
-      await (overtaking ??= (await site.skipWait().machine()).train({ steps: 1000 }))
-    }
-    await syncing.run(['sync'])
-    await expect(overtaking).resolves.toBeDefined()
-    await context.expect.poll(() => syncing.processes('aggregator')).toEqual([])
-    const { stderr } = await syncing.run(['runs'])
-    const kept = syncing.cached().filter((name) => name.startsWith('.diverged-'))
+    const { kept, stderr } = await overtakeSync(site, syncing, context)
     expect([kept.length, stderr !== '']).toEqual([Number(hasOwnData), hasOwnData])
     for (const name of kept) expect(await syncing.lossSteps(join(syncing.cache, name))).toContain(199)
     expect(await syncing.lossSteps()).toEqual(range(1000))
+  })
+
+  it('keeps what an overtaken sync has read from journals into an uploaded ledger', async (context) => {
+    const site = siteOf(context)
+    const a = await site.machine()
+    const go = join(a.root, 'go')
+    const job = a.begin(
+      [
+        'run.log({"loss": 1.0}, step=0)',
+        'run.log({"loss": 1 / 2}, step=1)',
+        `wait_for(${JSON.stringify(go)})`,
+        'for step in range(2, 200): run.log({"loss": 1 / (step + 1)}, step=step)',
+        'print("logged")',
+        'time.sleep(600)',
+      ],
+      ['--key', 'k', '--resume', 'allow'],
+    )
+    await site.awaitStep(0)
+    kill(await a.one('agent'), 'SIGSTOP')
+    writeFileSync(go, '')
+    await printed(job, 'logged')
+    const dir = join(a.cache, (await site.runs()).join())
+    await context.expect.poll(() => isUploaded(dir), { interval: 200 }).toBe(true)
+    job.child.kill('SIGKILL')
+    for (const pid of a.processes()) kill(pid, 'SIGKILL')
+    const { kept, stderr } = await overtakeSync(site, a, context)
+    expect(kept, stderr).toHaveLength(1)
+    expect(await a.lossSteps(join(a.cache, ...kept))).toEqual(range(200))
+    expect(await a.lossSteps()).toEqual(range(1000))
   })
 
   it('gives a key to one of two first jobs, and holds it against a new run', async (context) => {
