@@ -3,12 +3,14 @@ import { execFileSync } from 'node:child_process'
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest'
 import { read } from '../../lib/read.ts'
 import { envOf, PYTHON, script } from '../python/kit.ts'
 import { rounds } from '../setup/tier.ts'
-import { S3Server } from '../trackers/s3-server.ts'
+import { installVersity, S3Server } from '../trackers/s3-server.ts'
 import { Place, random, SEED, sleep, until, type Ended } from './harness.ts'
+
+beforeAll(installVersity)
 
 const TRAIN = `import os, sys, time, rankzero
 run = rankzero.init()

@@ -4,7 +4,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
-import { expect, it, onTestFinished } from 'vitest'
+import { beforeAll, expect, it, onTestFinished } from 'vitest'
 import { FaultyProxy, type Fault } from '../backend/faulty-proxy.ts'
 import { expectWhole, MlflowServer } from '../backend/mlflow-server.ts'
 import { readPoints } from '../backend/otlp.ts'
@@ -14,6 +14,9 @@ import { spawnStandIn } from '../comet/process.ts'
 import { envOf, PYTHON, script } from '../python/kit.ts'
 import { Place } from '../scenario/harness.ts'
 import { Lab } from './s3-lab.ts'
+import { installVersity } from './s3-server.ts'
+
+beforeAll(installVersity)
 
 interface Tracker {
   url: string

@@ -1,8 +1,10 @@
 /** References to a bucket of a real S3 server. */
 import { join } from 'node:path'
-import { afterAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it } from 'vitest'
 import { Place, until } from '../scenario/harness.ts'
-import { S3Server } from './s3-server.ts'
+import { installVersity, S3Server } from './s3-server.ts'
+
+beforeAll(installVersity)
 
 const place = new Place()
 const server = new S3Server(place.root)

@@ -2,13 +2,16 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { S3_PART_BYTES } from '../../lib/artifact/limits.ts'
 import { openBucket } from '../../lib/s3/index.ts'
 import { openUploads } from '../../lib/s3/multipart.ts'
 import { filesIn } from '../artifact/versions.ts'
 import { kill } from '../scenario/harness.ts'
 import { Lab, type Call } from './s3-lab.ts'
+import { installVersity } from './s3-server.ts'
+
+beforeAll(installVersity)
 
 const THREE_PARTS = 2 * S3_PART_BYTES + 1
 const logging = (folder: string): string => `run.artifact("net", "${folder}").wait(120)`

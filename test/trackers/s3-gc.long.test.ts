@@ -1,8 +1,11 @@
 /** Retention in a bucket, also while others push and when it is killed. */
 import { rmSync, writeFileSync } from 'node:fs'
-import { expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { openRemote } from '../../lib/artifact/remote/store.ts'
 import { Lab, URI } from './s3-lab.ts'
+import { installVersity } from './s3-server.ts'
+
+beforeAll(installVersity)
 
 const LAST = ['--keep', '*: last 1']
 

@@ -26,6 +26,9 @@ function install(): void {
     { env: { ...process.env, PATH, GOBIN: HOME, CGO_ENABLED: '0' }, stdio: 'pipe', timeout: 900_000 })
 }
 
+/** Call it in `beforeAll` if a test starts the server: the first build can outlast a test's timeout. */
+export const installVersity = (): Promise<void> => exclusive(HOME, install)
+
 /** Installs a package of conda-forge into .cache/ if it is not there, and returns its program. */
 export function condaProgram(name: string, version: string, program: string): string {
   const prefix = join(CACHE, `${name}-${version}`)
@@ -78,7 +81,7 @@ export class S3Server {
   }
 
   private async startVersity(): Promise<void> {
-    await exclusive(HOME, install)
+    await installVersity()
     const argv = ['--quiet', '--port', `127.0.0.1:${this.port}`, 'posix', this.data]
     const env = { PATH: process.env['PATH'], ROOT_ACCESS_KEY: KEY, ROOT_SECRET_KEY: SECRET }
     this.child = spawn(PROGRAM, argv, { env, stdio: ['ignore', 'ignore', 'inherit'] })

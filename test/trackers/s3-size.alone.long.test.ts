@@ -4,7 +4,7 @@
  */
 import { readdirSync, readFileSync, renameSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { digestOf, makeStore } from '../../lib/artifact/index.ts'
 import { sha256Of } from '../../lib/s3/connection.ts'
 import { said } from '../artifact/kit.ts'
@@ -12,6 +12,9 @@ import { withRegistry } from '../artifact/versions.ts'
 import { CLI } from '../scenario/harness.ts'
 import { sized } from '../setup/tier.ts'
 import { Lab, URI, type Machine } from './s3-lab.ts'
+import { installVersity } from './s3-server.ts'
+
+beforeAll(installVersity)
 
 const [FILES, BYTES] = sized<[number, number]>({ long: [5000, 1e9], full: [100_000, 20e9] })
 const timeout = 3_600_000

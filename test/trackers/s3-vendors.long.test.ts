@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { S3_PART_BYTES, S3_UPLOAD_KEEP_MS } from '../../lib/artifact/limits.ts'
 import { collectRemote } from '../../lib/artifact/remote/gc.ts'
 import { openRemote } from '../../lib/artifact/remote/store.ts'
@@ -14,7 +14,9 @@ import { openUploads } from '../../lib/s3/multipart.ts'
 import { filesIn } from '../artifact/versions.ts'
 import { AwsStandIn } from '../s3/aws-stand-in.ts'
 import { Lab, URI, type Call } from './s3-lab.ts'
-import { condaProgram } from './s3-server.ts'
+import { condaProgram, installVersity } from './s3-server.ts'
+
+beforeAll(installVersity)
 
 const DOCTOR = ['doctor', '--backend', 's3']
 const ROLE = 'arn:aws:iam::123456789012:role/trainer'
