@@ -259,7 +259,9 @@ async function awaitTurn(found: FoundRun, caller: Caller, before: Launch | null)
     const rival = rivalOf(seen, caller, before)
     if (rival === null) {
       const isIdle = seen.isServed && seen.live.length === 0 && (seen.status?.members.length ?? 0) > 0
-      const patience = seen.status?.state === 'live' ? ATTACH_GRACE_MS : ATTACH_DELIVERY_MS
+      // A supervisor keeps its aggregator, whether or not that has got the key.
+      const mayStay = ['acquiring', 'refused', 'live'].includes(seen.status?.state ?? '')
+      const patience = mayStay ? ATTACH_GRACE_MS : ATTACH_DELIVERY_MS
       if (!isIdle || waited >= patience) return
       if (seen.status?.state === 'draining' && existsSync(cachePath(found.dir)))
         writeFileSync(yieldPath(found.dir), '')
