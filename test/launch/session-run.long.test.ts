@@ -322,8 +322,11 @@ it.each([
   [2, 1],
   [1, 0],
 ])('after restart(), seed %i replaces seed 1 with %i warnings', async (seed, warnings) => {
-  const place = newPlace(`import sys, rankzero
+  // Both ranks log before one fails, because a restarted rank would fill a vacancy in the first launch.
+  const place = newPlace(`import glob, os, sys, time, rankzero
 rankzero.init(config={"seed": sys.argv[1]}).log({"loss": 1}, 0)
+open("logged-%s-%d" % (sys.argv[2], os.getpid()), "w").close()
+while len(glob.glob("logged-%s-*" % sys.argv[2])) < 2: time.sleep(0.05)
 sys.exit(int(sys.argv[2]))`)
   const body = `await session.run([...train, '1', '1'])
 await session.restart()

@@ -19,7 +19,7 @@ async function train(code: string, ...options: string[]): Promise<void> {
   const env = { ...envOf(place), RANKZERO_PROVENANCE: 'no', OMP_NUM_THREADS: '1' }
   const done = await place.run(['run', ...options, '--', VENV_PYTHON, script(place, PRELUDE + code)], env)
   expect(done.code, done.stderr).toBe(0)
-  expect(place.runs()).toHaveLength(1)
+  expect(place.runs(), done.stderr).toHaveLength(1)
 }
 
 const curve = (metric: string): string =>
