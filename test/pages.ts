@@ -51,9 +51,12 @@ const NUMBER = /(?<![\w.])(\d{1,3}(?:,\d{3})+(?!\d)|\d+)(\.\d+)?(e[-+]\d+)?/g
 /** Before or after these a number is a fact of the example: it stays. */
 const COUNTED = /^ (logged|merged|lost|pending|points|ranks|of \d)/
 const STATED = /( of|exit status|last step) $/
+/** Whether this is printed depends on the speed of the machine. */
+const PROGRESS = /^rankzero: replaying the ledger of run .*\n/gm
 
 export function shapeOf(text: string): string {
   return text
+    .replace(PROGRESS, '')
     .replaceAll(hostname(), 'node1')
     .replace(/\b\d{8}-\d{6}\.\d{3}-[0-9a-f]{6}\b/g, 'RUN')
     .replace(/(^|[\s(])\/[^\s,)]+/gm, '$1PATH')
