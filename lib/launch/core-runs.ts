@@ -12,6 +12,8 @@ import type { JobRun } from '../rank/index.ts'
 
 export interface RunOfJob {
   meeting: string
+  /** See `JobRun.runId`. */
+  runId: string | null
   /** Process ids of those who log to it, with their present place: none of them goes back. */
   pids: number[]
   /** No other node takes part. */
@@ -83,7 +85,7 @@ export function runsOf(all: readonly JobRun[], facts: RunsFacts): RunOfJob[] {
     [...byPid.values()].some(({ pid, exit }) => exit == null && facts.isAlive(pid))
   const open = new Set(runs.filter(isOpen))
   return runs.map((run) => {
-    const { meeting, base, nth, world, local = false, guest = false } = run.first
+    const { meeting, runId = null, base, nth, world, local = false, guest = false } = run.first
     const [others, ranks] = [[...reached.get(base) ?? []], [...run.byRank.values()]]
     const isNewest = others.every(([, at]) => at <= nth)
     const isComing = others.some(([pid, at]) => at < nth && facts.isAlive(pid))
@@ -95,6 +97,6 @@ export function runsOf(all: readonly JobRun[], facts: RunsFacts): RunOfJob[] {
     const isOneOfSeveral = nth > 0 || base !== facts.job || run.lastAt < lines.length - 1
     const isSettled = isOneOfSeveral && !open.has(run) && ranks.every(({ exit }) => exit === 0)
     const over = (facts.hasFailed === true && isSettled) || (mayEnd && isWhole && !isComing && !open.has(run))
-    return { meeting, pids: [...run.byPid.keys()], isLocal: local, isGuest: guest, isSettled, over }
+    return { meeting, runId, pids: [...run.byPid.keys()], isLocal: local, isGuest: guest, isSettled, over }
   })
 }

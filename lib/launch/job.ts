@@ -209,7 +209,9 @@ export class Job {
       job: run.meeting, path: jobRunsPath(options.env, run.meeting), dir: options.dir,
       first: this.peers ?? this.log, launch: supervisorMark(),
       onLook: () => { this.peers?.poll(); this.stop.poll() },
-      open: ({ meeting, isLocal, isGuest }) => this.logOf(meeting, isLocal, isGuest ? { guest: true } : {}),
+      // This journal may arrive after those of the ranks have gone. Without the ID, it would start a new run.
+      open: ({ meeting, runId, isLocal, isGuest }) =>
+        this.logOf(meeting, isLocal, { run: runId, ...isGuest && { guest: true } }),
       isResumed: among.isResumed, hasStages: among.hasStages, onWithdrawn: (other) => this.withdrawn(other),
     })
     this.stop = new StopRequest({
@@ -548,7 +550,7 @@ export class Job {
   }
 
   /** Our journal in a run of this job. @throws RankzeroError JOURNAL when no place takes one. */
-  private logOf(meeting: string, isLocal = false, asPeer: Partial<EventLogOptions> = {}): EventLog {
+  private logOf(meeting: string, isLocal = false, overrides: Partial<EventLogOptions> = {}): EventLog {
     const { dir, cli, nproc, overflowCap } = this.options
     const { run, meeting: job } = this.run
     // No other node would start the aggregator of a run that only this one knows.
@@ -562,7 +564,7 @@ export class Job {
       env, run: isFirst ? run : null, meeting, job, dir, cli, nproc, overflowCap, guest,
       head: guest ? this.run.head : null, launch: again ? null : supervisorMark(), sizes, rendezvous,
       // On nodes that have no rank in a later run, no supervisor knows of it.
-      supervisors: isFirst ? supervisors : 1, ...asPeer,
+      supervisors: isFirst ? supervisors : 1, ...overrides,
     })
   }
 }

@@ -62,7 +62,7 @@ export function openWorker(
     pid: facts.pid, rank, worldSize, localRank, meeting, instance: origin.instance, job, named,
     dir: settings.dir, role, pool, lastStep: lastStep ?? undefined, config: where.config,
   })
-  tellRun(where, identity, named, null)
+  tellRun(where, identity, named, found.run, null)
   warmUp()
   const runtime = runtimeOf(env)
   const supervised = isSupervised(env)
@@ -89,7 +89,7 @@ export function openWorker(
       setOpenRun(null)
       if (before === undefined) delete process.env.RANKZERO_OWNER
       else process.env.RANKZERO_OWNER = before
-      tellRun(where, identity, named, exit)
+      tellRun(where, identity, named, found.run, exit)
     },
   }, journal, keeper)
   const { value, origin: { from } } = settings.project

@@ -14,6 +14,8 @@ export interface JobRun {
   /** From 0. */
   nth: number
   meeting: string
+  /** The run that `init()` has found or reserved; absent or null: the aggregator chooses the ID. */
+  runId?: string | null
   rank: number
   world: number
   pid: number

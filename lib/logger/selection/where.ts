@@ -239,12 +239,14 @@ export function environmentOf(where: Where, env: Env, { rank, localRank }: Ident
 }
 
 /** The run is open: the next one of this process is another. `exit`: it is over. */
-export function tellRun(where: Where, identity: Identity, named: string, exit: number | null): void {
+export function tellRun(
+  where: Where, identity: Identity, named: string, runId: string | null, exit: number | null,
+): void {
   const { home, claim, base, nth, meeting, path, scope: launch, isLocal: local } = where
   const { rank, worldSize: world, pool } = identity
   const following = { nth: nth + 1, meeting: laterMeeting(base, nth + 1), earlier: '' }
   if (exit === null && !pool) next.set(home, { ...where, ...following, verdict: 'joins', labels: null })
   if (path === null || (pool && isFirst(where))) return
   const [guest, { pid }] = [!local && !['', where.job].includes(where.root), process]
-  addToJobLog(path, { claim, base, nth, meeting, rank, world, pid, launch, named, exit, local, guest })
+  addToJobLog(path, { claim, base, nth, meeting, runId, rank, world, pid, launch, named, exit, local, guest })
 }

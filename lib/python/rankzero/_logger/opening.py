@@ -86,7 +86,7 @@ def open_worker(
     # Programs that this process starts belong to its active run.
     is_separate = bool(options.get("is_separate"))
     before = None if is_separate else leave_mark(format_owner(owner))
-    select_run.tell_run(place, identity, named, None)
+    select_run.tell_run(place, identity, named, found.run, None)
     supervised = is_supervised(env)
     if not supervised:
         # The run's thread needs it at once. A fork during an import there would leave the child half of it.
@@ -100,7 +100,7 @@ def open_worker(
 
     def leave(exit: int) -> None:
         _release(opened, on_end)
-        select_run.tell_run(place, identity, named, exit)
+        select_run.tell_run(place, identity, named, found.run, exit)
 
     body = {**_open_body(identity, settings, options["config"], say), **request, **found.labels}
     body.update(runtime(env))

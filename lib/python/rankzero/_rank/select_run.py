@@ -259,7 +259,7 @@ def environment_of(where: Where, env: Mapping[str, str], identity: Identity) -> 
     return own
 
 
-def tell_run(where: Where, identity: Identity, named: str, exit: Optional[int]) -> None:
+def tell_run(where: Where, identity: Identity, named: str, run: Optional[str], exit: Optional[int]) -> None:
     """The run is open, so the next one of this process is another; or it has ended with `exit`."""
     if exit is None and not identity.pool:
         _next[where.home] = where._replace(
@@ -270,7 +270,7 @@ def tell_run(where: Where, identity: Identity, named: str, exit: Optional[int]) 
         line = {
             "claim": where.claim, "base": where.base, "nth": where.nth, "meeting": where.meeting,
             "rank": identity.rank, "world": identity.world_size, "pid": os.getpid(), "launch": where.scope,
-            "named": named, "exit": exit, "local": where.is_local,
+            "runId": run, "named": named, "exit": exit, "local": where.is_local,
             "guest": not where.is_local and where.root not in ("", where.job),
         }
         add_to_job_log(where.path, line)
