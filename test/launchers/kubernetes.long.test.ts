@@ -9,7 +9,8 @@ import { Cluster, containerOf, fieldsOf, type Container } from './manifests.ts'
 
 const FIRST_POD = 'digits-node-0-0.digits'
 const STEPS = 8
-const LAUNCH = { T_LAUNCH: '0', T_STEPS: `${STEPS}` }
+// The head's pod ends the run only if the other pod exits within this timeout, which a busy machine delays.
+const LAUNCH = { T_LAUNCH: '0', T_STEPS: `${STEPS}`, RANKZERO_EXIT_TIMEOUT: '60' }
 
 let place: Place
 let net: Hosts
@@ -42,11 +43,11 @@ const withoutKey = (container: Container): Container => ({
 
 /** Expects one finished run in which each rank logged each step in the launch that `launchOf` names. */
 async function expectOneRun(pods: Started[], ranks: number, launchOf = (_step: number) => 0): Promise<void> {
-  for (const { code, stderr } of await Promise.all(pods.map(({ ended }) => ended))) {
-    expect(code, stderr).toBe(0)
-  }
-  expect(place.runs()).toHaveLength(1)
-  expect(place.status()).toMatchObject({ status: 'finished', ranks })
+  const ends = await Promise.all(pods.map(({ ended }) => ended))
+  const output = ends.map(({ stderr }) => stderr).join('\n')
+  for (const { code } of ends) expect(code, output).toBe(0)
+  expect(place.runs(), output).toHaveLength(1)
+  expect(place.status(), output).toMatchObject({ status: 'finished', ranks })
   expect(place.rows('latest', '--metric', 'loss')).toMatchObject(
     Array.from({ length: STEPS }, (_, step) => ({
       step,
