@@ -142,6 +142,10 @@ describe('undeclared nodes', () => {
     const [, peer] = nodes.onBoth(wrapped(`${JOB} a --pause go`))
     const notes = async () => (await nodes.on(1, 'cat disk/runs/*/log/agent*').ended).stdout
     await expect.poll(notes).toContain('will take over')
+    // Points that have not left the head node are lost with it.
+    await expect
+      .poll(() => nodes.runs(1))
+      .toContainEqual(expect.objectContaining({ name: 'a', values: [0, 1, 100, 101] }))
     nodes.net.lose(0)
     await expect.poll(notes).toContain('taking over')
     nodes.write('go', '')
