@@ -48,7 +48,7 @@ class Listing:
 
     def __init__(self, tracker: str) -> None:
         run = active_run.get()
-        settle(run)
+        settle(run, in_status=True)
         self._dir: Optional[str] = getattr(run, "_dir", None)
         self.runs: List[StoredRun] = []
         try:

@@ -1,8 +1,11 @@
 """Lets a drop-in read back what it has logged to an open run."""
 
+import json
+import os
 from time import monotonic, sleep
-from typing import Any, Optional
+from typing import Any, Dict, Optional
 
+from .._base.bounded_io import read_aside
 from ..types import Run
 from .child import ChildRun
 from .worker_run import WorkerRun
@@ -10,12 +13,42 @@ from .worker_run import WorkerRun
 SETTLE_S = 10.0
 """What was logged is read back once it has arrived: normally within half a second."""
 POLL_S = 0.02
+STATUS_POLL_S = 0.1
 
 
-def settle(run: Optional[Run]) -> None:
-    """Until what this process has logged can be read, or SETTLE_S."""
+def settle(run: Optional[Run], in_status: bool = False) -> None:
+    """Until what this process has logged can be read, or SETTLE_S.
+
+    Args:
+        run: The open run, if there is one.
+        in_status: Also until `status.json` shows it. That file lists the metrics, and lags behind the ledger.
+    """
     until = monotonic() + SETTLE_S
     target = run._target if isinstance(run, ChildRun) else run
     journal: Optional[Any] = target._journal if isinstance(target, WorkerRun) else None
-    while journal is not None and journal.acked() < journal.seq() and monotonic() < until:
+    if journal is None:
+        return
+    while journal.acked() < journal.seq() and monotonic() < until:
         sleep(POLL_S)
+    if in_status and isinstance(target, WorkerRun) and journal.logged > 0 and monotonic() < until:
+        _wait_for_status(target.dir, journal, until)
+
+
+def _wait_for_status(run_dir: Optional[str], journal: Any, until: float) -> None:
+    if run_dir is None or not os.path.exists(os.path.join(run_dir, "ledger.sqlite")):
+        return
+    first = status = _read_status(run_dir)
+    # Any later status is recent enough. After a takeover, the counts never match.
+    while status.get("updatedAt") == first.get("updatedAt") and monotonic() < until:
+        own = [one for one in status.get("members", ()) if one["instance"] == journal.instance]
+        if any(one["admitted"] + one["lost"] >= journal.logged for one in own):
+            return
+        sleep(STATUS_POLL_S)
+        status = _read_status(run_dir)
+
+
+def _read_status(run_dir: str) -> Dict[str, Any]:
+    try:
+        return dict(json.loads(read_aside(os.path.join(run_dir, "status.json"))))
+    except (TypeError, ValueError):
+        return {}

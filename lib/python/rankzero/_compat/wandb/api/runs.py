@@ -183,7 +183,7 @@ class OpenRun(_Readable):
 
     @property
     def _stored(self) -> StoredRun:  # type: ignore[override]
-        settle(self._ours)
+        settle(self._ours, in_status=True)
         run_id = self._ours.id
         found = next((one for one in Listing("wandb").runs if one.reader.id == run_id), None)
         if found is None:
