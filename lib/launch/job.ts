@@ -14,7 +14,7 @@ import { bootId, procStart } from '../journal/index.ts'
 import { END_LOOK_MS, END_POLL_MS } from '../delivery/limits.ts'
 import type { Declared, Part } from './selection/core-part.ts'
 import {
-  RUN_NAME_POLL_MS, SRUN_SURE_MS, STOPPED_WAIT_MS, BATCH_ANSWER_MS, WATCH_INTERVAL_MS,
+  LATE_SIGNAL_MS, RUN_NAME_POLL_MS, SRUN_SURE_MS, STOPPED_WAIT_MS, BATCH_ANSWER_MS, WATCH_INTERVAL_MS,
 } from './limits.ts'
 import { unusedPath } from '../lock/resume.ts'
 import { OWN_RUN } from '../logger/selection/pod.ts'
@@ -318,14 +318,15 @@ export class Job {
   /** Waits for COMMAND, then for the session's end or this node's delivery, as long as is allowed. */
   async finish(): Promise<number> {
     const exits = await this.exits
+    const outcome = outcomeOf(exits)
+    const code = statusOf(outcome, constants.signals)
+    if (code === 128 + constants.signals.SIGTERM) await this.awaitLateSignal()
     this.stop.close()
     await this.console?.finish()
-    const outcome = outcomeOf(exits)
     if (this.signal === null && wasSrunsAnswer(outcome, wallMs(), this.askedAt)) {
       this.failedBefore = null
       this.ends('SIGINT', this.askedAt)
     }
-    const code = statusOf(outcome, constants.signals)
     try {
       await this.batchAsked
       await this.settlePeers()
@@ -349,6 +350,12 @@ export class Job {
       this.runs.close()
     }
     return this.stop.isPreempted && this.failedBefore === null ? 128 + constants.signals.SIGTERM : code
+  }
+
+  /** Without our own signal, the scheduler is not asked why it has stopped the job. */
+  private async awaitLateSignal(): Promise<void> {
+    const until = monotonicMs() + LATE_SIGNAL_MS
+    while (this.signal === null && !this.stop.isPreempted && monotonicMs() < until) await sleep(END_POLL_MS)
   }
 
   private async consoleDir(): Promise<string | null> {

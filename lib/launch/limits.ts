@@ -21,6 +21,8 @@ export const SRUN_SURE_MS = 1000
 export const SRUN_END_MS = 5000
 /** A signal to our process group has reached the others of it after this (ms), also on a busy machine. */
 export const CANARY_MS = 150
+/** A scheduler may signal one process after another. Our TERM is awaited this long (ms) after COMMAND's. */
+export const LATE_SIGNAL_MS = 500
 /** A batch system is waited for this long (ms) to say why it stops a job: it kills after some 30 s. */
 export const BATCH_ANSWER_MS = 3000
 /** A task that its launcher stops waits no longer (ms) for delivery: Open MPI kills 2 s after its notice. */

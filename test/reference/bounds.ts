@@ -17,7 +17,7 @@ import { END_LOOK_MS } from '../../lib/delivery/limits.ts'
 import { MLFLOW_REPEAT_PATIENCE_MS } from '../../lib/backend/mlflow/limits.ts'
 import { HTTP_CALL_MS, HTTP_ISSUER_MS, HTTP_RATE_MIN, HTTP_UNSENT_BYTES_MAX } from '../../lib/http/limits.ts'
 import {
-  CONSOLE_DRAIN_MS, CONSOLE_STALL_MS, DAEMON_READY_MS, MEETING_GONE_MS, SLURM_ANSWER_MS,
+  CONSOLE_DRAIN_MS, CONSOLE_STALL_MS, DAEMON_READY_MS, LATE_SIGNAL_MS, MEETING_GONE_MS, SLURM_ANSWER_MS,
   STOPPED_WAIT_MS, STOP_GRACE_MS, WATCH_CLOSELY_MS,
 } from '../../lib/launch/limits.ts'
 import { KEY_FREE_MS, LOCK_POLL_MS, LOCK_SERVERS_MS } from '../../lib/lock/limits.ts'
@@ -94,6 +94,8 @@ const DURING: Part = {
 const AFTER: Part = {
   title: '`rankzero run`, after COMMAND exits',
   rows: [
+    ['A SIGTERM for the supervisor, if COMMAND has died of one', LATE_SIGNAL_MS, 'LATE_SIGNAL_MS',
+      'The run is not marked as `preempted`', 'test/scenario/endings.long.test.ts'],
     ['Output pipes held open by other processes (`--nproc`)', CONSOLE_DRAIN_MS, 'CONSOLE_DRAIN_MS',
       'Later output is lost', 'test/launch/console.long.test.ts'],
     ['… flushing output to readers and files', 2 * CONSOLE_STALL_MS, '2 × CONSOLE_STALL_MS',

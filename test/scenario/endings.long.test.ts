@@ -55,3 +55,12 @@ it('a signal that ends the training early, and lets the script come to its end',
   expect(place.picture()).toMatchObject({ status: 'finished', failed: [], stopped: { signal: 'SIGINT' } })
   expect((await place.run(['status'])).stdout).toMatch(/stopped +SIGINT received on /)
 })
+
+it('a TERM for each process is recorded, although the script exits before it is handled', async () => {
+  const T_CODE = `run.log({ loss: 1 }, { step: 0 })
+    for (const pid of [process.ppid, process.pid]) process.kill(pid, 'SIGTERM')
+    await new Promise((done) => setTimeout(done, 60_000))`
+  const { code, stderr } = await place.run(['run', '--', process.execPath, SCRIPT], { T_CODE })
+  expect(code, stderr).toBe(143)
+  expect(place.picture()).toMatchObject({ status: 'killed', stopped: { signal: 'SIGTERM' } })
+})
