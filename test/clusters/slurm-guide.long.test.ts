@@ -48,8 +48,8 @@ it('trains on two nodes, and continues the same run after a requeue', async () =
   cluster.ask('scontrol', 'update', `JobId=${job}`, 'EndTime=now+119')
   await until('the requeue', WAIT_MS, () => state() === 'PENDING')
   expect(place.status()).toMatchObject({ status: 'preempted', requestedStop: { reason: 'SIGTERM' } })
-  // Slurm would hold it for two minutes.
-  cluster.ask('scontrol', 'update', `JobId=${job}`, 'StartTime=now', 'TimeLimit=10')
+  cluster.ask('scontrol', 'update', `JobId=${job}`, 'TimeLimit=10')
+  cluster.release(job)
   await until('the end', WAIT_MS, () => ['COMPLETED', 'FAILED'].includes(state()))
 
   expect(state(), output()).toBe('COMPLETED')

@@ -44,9 +44,7 @@ async function lab() {
       await until(wanted, WAIT_MS, () => isOver() || (state() === wanted && isReady()))
       expect(state(), read(`slurm-${id}.out`)).toBe(wanted)
     }
-    // Slurm would hold a requeued job for two minutes.
-    const release = (): string => cluster.ask('scontrol', 'update', `JobId=${id}`, 'StartTime=now')
-    return { id, reach, release }
+    return { id, reach, release: () => cluster.release(id) }
   }
   return { place, cluster, path, read, shell, submit }
 }

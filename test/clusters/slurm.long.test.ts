@@ -47,8 +47,7 @@ async function completed(job: string): Promise<void> {
 async function requeue(job: string): Promise<void> {
   cluster.ask('scontrol', 'requeue', job)
   await until('the requeued job', WAIT_MS, () => stateOf(job) === 'PENDING')
-  // Slurm would hold it for two minutes.
-  cluster.ask('scontrol', 'update', `JobId=${job}`, 'StartTime=now')
+  cluster.release(job)
 }
 
 it.each([

@@ -20,6 +20,8 @@ export interface Slurm {
   env: NodeJS.ProcessEnv
   /** Runs one of Slurm's commands to its end. */
   ask(...argv: string[]): string
+  /** Lets a requeued job start again, which Slurm would hold for two minutes. */
+  release(job: string): void
   dispose(): Promise<void>
 }
 
@@ -107,6 +109,8 @@ export async function slurm(net?: Hosts, signals: 'all' | 'tasks' = 'all'): Prom
   if (signals === 'tasks') signalOnlyTasks(dir)
   const env = { ...process.env, SLURM_CONF: join(dir, 'slurm.conf') }
   const ask = (...argv: string[]): string => run(env, ...net?.enter(0) ?? [], ...argv)
+  // A node refuses a job that starts in the second in which the requeue revoked its credential.
+  const release = (job: string): void => void ask('scontrol', 'update', `JobId=${job}`, 'StartTime=now+2')
   const pidFiles = [...names.map((name) => `${name}.pid`), 'slurmctld.pid', 'munge/pid']
   const dispose = async (): Promise<void> => {
     try {
@@ -132,7 +136,7 @@ export async function slurm(net?: Hosts, signals: 'all' | 'tasks' = 'all'): Prom
     await dispose()
     throw error
   }
-  return { env: { SLURM_CONF: env.SLURM_CONF }, ask, dispose }
+  return { env: { SLURM_CONF: env.SLURM_CONF }, ask, release, dispose }
 }
 
 function pidOf(file: string): number | undefined {
