@@ -16,7 +16,7 @@ import { Diagnosis } from './status/diagnosis.ts'
 import { displacedDirectory } from './storage/displaced.ts'
 import { Forking } from './storage/forking.ts'
 import { overwriteCounter, rewinder, summarizer, type LedgerTask } from './storage/ledger-tasks.ts'
-import { differentNames, overruledMetadata, redactions } from './status/metadata-notices.ts'
+import { differentNames, overruledMetadata, redactions, refusedKey } from './status/metadata-notices.ts'
 import type { AggregatorOptions } from './options.ts'
 import type { Part } from './part.ts'
 import type { PartsContext } from './parts-context.ts'
@@ -69,6 +69,7 @@ export class Parts {
       overwriteNotices(state, uploader ? run : dir),
       differentNames(state),
       overruledMetadata(state, context.session),
+      refusedKey(run, context.session),
       redactions(),
       summarizer(context),
       this.versions,

@@ -128,6 +128,8 @@ describe('a key that init() names and another run holds', () => {
     await until('its end', 60_000, () => place.picture(refused)?.state === 'ended')
     expect(place.status(refused)).toMatchObject({ key: refused, reason: expect.stringContaining(first!) })
     expect((await place.run(['status', refused])).stdout).toMatch(/refused .*sync .* --key/)
+    expect(second.stderr.match(/^.*is held by run.*$/gm), second.stderr)
+      .toEqual([expect.stringMatching(`'mine'.*${first}.*rankzero sync ${refused} --key OTHER$`)])
     expect(place.points(refused).length).toBe(40)
     expect((await place.run(['sync', refused, '--key', 'other'])).code).toBe(0)
     const delivered = { key: 'other', reason: null, state: 'ended', status: 'finished' }
@@ -135,5 +137,18 @@ describe('a key that init() names and another run holds', () => {
     expect(place.points(refused).length).toBe(40)
     place.stop()
     expect((await holder.ended).code).toBe(0)
+  })
+
+  it.each([[[]], [['run', '--']]])('is reported once, while the script trains: %j', async (wrapper) => {
+    place = new Place()
+    const held = { ...env, ...place.endless, T_INIT_KEY: 'mine' }
+    const holder = place.start([process.execPath, TRAINER], held)
+    await until('the holder', 60_000, () => place.runs().length === 1 && place.picture()?.key === 'mine')
+    const second = place.start([...wrapper, process.execPath, TRAINER], held)
+    await until('the warning', 30_000, () => second.stderr().includes('--key OTHER'))
+    place.stop()
+    const { code, stderr } = await second.ended
+    expect([code, stderr.match(/is held by run/g)?.length], stderr).toEqual([0, 1])
+    expect((await holder.ended).stderr).not.toContain('is held by run')
   })
 })

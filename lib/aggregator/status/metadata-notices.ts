@@ -1,6 +1,7 @@
 /** Tells the job what the run's metadata does not show as the script gave it. */
 import { printable } from '../../base/printable.ts'
 import type { Notice } from '../../journal/notices.ts'
+import { refusalAdvice } from '../../record/refusal-text.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { HIDDEN } from '../../record/secret-names.ts'
 import type { State } from '../../state/index.ts'
@@ -24,6 +25,14 @@ export const differentNames = (state: State): Part => ({
     const names = (launch?.members ?? []).map((one) => (one.unpack().open as { name?: unknown } | null)?.name)
     const isMixed = new Set(names.filter((name) => name !== undefined)).size > 1
     return isMixed && launch?.worldSize !== 1 ? [{ id: 'names', line: DIFFERENT_NAMES }] : []
+  },
+})
+
+/** The training goes on, so nothing else tells the job that its run has no claim to its key. */
+export const refusedKey = (run: string, session: Pick<Session, 'last'>): Part => ({
+  get notices() {
+    const { reason, key } = session.last
+    return reason === null ? [] : [{ id: 'key', line: printable(`${reason}; ${refusalAdvice(run, key)}`) }]
   },
 })
 

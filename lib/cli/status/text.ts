@@ -2,6 +2,7 @@ import { brief, count, plural } from '../../base/terminal.ts'
 import { failureLine, signalText } from '../../record/failure-text.ts'
 import { overwrittenText, replacementText } from '../../record/replacements.ts'
 import { omissionText } from '../../record/omissions.ts'
+import { refusalAdvice } from '../../record/refusal-text.ts'
 import type {
   BackendStatus, BooksStatus, ClockStatus, Failure, MemberStatus, MetricStatus, NodeStatus,
 } from '../../record/run-status.ts'
@@ -216,8 +217,7 @@ const clocksLine = (clocks: readonly ClockStatus[]): string => clocks.map(({ hos
 
 /** A run that has begun under its key goes on there. */
 const refusal = (reason: string, { run, key }: ShownStatus): string =>
-  `${style('red', reason)}; the data is stored locally; deliver it with rankzero sync ${run}`
-    + (key === run ? ' --key OTHER' : ' after the other run ends')
+  `${style('red', reason)}; ${refusalAdvice(run, key)}`
 
 /** Who works on the run. That the processes of an ended run are gone is as it should be. */
 function workLine({ processes, state }: ShownStatus): string {
