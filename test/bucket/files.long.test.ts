@@ -14,10 +14,11 @@ const MODEL = [
   'run.artifact("net", "net")',
 ]
 
-/** The files of MODEL arrive one after another. */
-function slowDown({ proxy }: Machine, ms: number): void {
-  let turn = Promise.resolve()
-  proxy.before = ({ body }) => body.length === SIZE && (turn = turn.then(() => sleep(ms)))
+/** The files of MODEL arrive one after another. The returned function drops those that have not arrived. */
+function slowDown({ proxy }: Machine, ms: number): () => void {
+  let [turn, isCut] = [Promise.resolve(), false]
+  proxy.before = ({ body }) => body.length === SIZE && (turn = turn.then(() => sleep(ms))).then(() => isCut)
+  return () => void (isCut = true)
 }
 
 it.concurrent.for([true, false])(
@@ -96,13 +97,15 @@ it.concurrent.for(['stall', 'timeout', 'signal'])(
     const site = siteOf(context)
     const [machine, laptop] = [await site.machine(), await site.machine()]
     if (cause === 'stall') machine.proxy.answer = ({ body }) => (body.length === SIZE ? 503 : null)
-    else slowDown(machine, 6000)
+    const dropRest = cause === 'stall' ? null : slowDown(machine, 6000)
     const job = machine.begin(
       [...MODEL, 'run.artifact("net", "net").wait()'],
       cause === 'timeout' ? ['--exit-timeout', '15'] : [],
     )
     if (cause === 'signal') await printed(job, 'uploading').then(() => job.child.kill('SIGINT'))
     const { code, stderr } = await job.ended
+    // If the proxy delivered the files that it holds, a later sync would complete the version.
+    dropRest?.()
     expect([code, stderr]).toEqual([0, expect.stringMatching(/not uploaded.*net:1/)])
     expect((await laptop.run(['artifacts', 'get', 'net', '--out', 'net'])).stderr).toContain('no artifact')
     if (cause === 'signal') return
