@@ -13,7 +13,7 @@ from unittest import mock
 import rankzero
 from rankzero._base import messages, process
 from rankzero._base.format import Kind
-from rankzero._logger import agent
+from rankzero._logger import agent, ended_runs
 from rankzero._rank import select_run
 
 from ..journal.golden import ring_records
@@ -45,6 +45,8 @@ class ClientTest(unittest.TestCase):
         self.use(mock.patch.object(messages, "_told", set()))
         self._capture_stderr()
         self.addCleanup(select_run.forget)
+        # No daemon stores these runs, so a later test that reads would wait for them until the timeout.
+        self.addCleanup(ended_runs.forget)
         self.addCleanup(rankzero.end)
 
     def use(self, context):

@@ -32,8 +32,6 @@ class StatusFileTest(ClientTest):
 
     def warnings_of_wait(self, run):
         said = []
-        self.addCleanup(ended_runs.forget)
-        ended_runs.forget()
         keeper = SimpleNamespace(can_deliver=True)
         ended_runs.add(
             ended_runs.EndedRun("gone", "a", str(self.root), run, True, keeper, 0, said.append), False
