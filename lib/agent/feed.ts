@@ -226,9 +226,9 @@ export class Feed implements RecordSink {
 
   values(
     seq: number, layout: number, step: number, weight: number, time: number,
-    values: Float64Array, at: number, count: number,
+    values: Float64Array, at: number, count: number, mark?: number,
   ): void {
-    this.#builder.values(seq, layout, step, weight, time, values, at, count)
+    this.#builder.values(seq, layout, step, weight, time, values, at, count, mark)
   }
 
   payload(seq: number, kind: Kind, time: number, written: Uint8Array): void {
@@ -286,7 +286,7 @@ export class Feed implements RecordSink {
       const rest = first === seq ? body : { ...body, from: seq, points: {} }
       return { type: 'SKIP', first: seq, last, body: rest }
     }
-    const rest = first === seq ? body : batchFrom(this.instance, body, seq)
+    const rest = first === seq ? body : batchFrom(body, seq)
     return { type: 'BATCH', first: seq, last, body: rest }
   }
 

@@ -323,10 +323,13 @@ export interface Departure {
 
 /** Takes the records of a journal in seq order. Views passed in are valid only during the call. */
 export interface RecordSink {
-  /** `values[at .. at+count)` in layout order; `weight` is NaN when none was given. */
+  /**
+   * `values[at .. at+count)` in layout order; `weight` is NaN when none was given. `mark` is that of a call
+   * without a step (call-mark.ts).
+   */
   values(
     seq: number, layout: number, step: number, weight: number, time: number,
-    values: Float64Array, at: number, count: number,
+    values: Float64Array, at: number, count: number, mark?: number,
   ): void
   /** `body` is UTF-8 JSON. */
   payload(seq: number, kind: Kind, time: number, body: Uint8Array): void

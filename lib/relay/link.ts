@@ -208,8 +208,8 @@ export class Link {
     if (said.say === 'decision') return this.#hello([], said.body)
     if (said.say === 'skip') return this.#send('SKIP', said.body)
     if (said.say === 'end') return this.#send('END', said.body)
-    const { instance, data, from } = said
-    return this.#send('BATCH', from === null ? data : batchFrom(instance, data, from))
+    const { data, from } = said
+    return this.#send('BATCH', from === null ? data : batchFrom(data, from))
   }
 
   #hello(instances: HelloInstance[], decision?: Decision): boolean {

@@ -9,11 +9,12 @@
 import { RankzeroError } from '../base/errors.ts'
 import { LAYOUT_NAMES_MAX } from '../journal/limits.ts'
 import { BATCH_POINTS_MAX, BATCH_RECORDS_MAX } from './limits.ts'
+import { Placement, placementOf } from '../record/call-mark.ts'
 import type { InstanceId, Kind, RecordSink } from '../record/index.ts'
 import { crc32 } from '../base/crc32.ts'
 import {
   BATCH_MAGIC, BATCH_VERSION, Coding, Column, CRC_BYTES, GROUP_BYTES_MAX, HEAD_BYTES_MAX, HEAD_FIXED_BYTES,
-  INSTANCE_AT, PAYLOAD_BYTES_MAX, RECORD_BYTES_MAX, WEIGHTED, Writer,
+  INSTANCE_AT, MARK_BYTES_MAX, MARKED, PAYLOAD_BYTES_MAX, RECORD_BYTES_MAX, WEIGHTED, Writer,
 } from './batch-format.ts'
 
 interface GroupDraft {
@@ -24,6 +25,7 @@ interface GroupDraft {
   first: number
   last: number
   weighted: boolean
+  marked: boolean
 }
 
 interface PayloadDraft {
@@ -36,17 +38,17 @@ interface PayloadDraft {
 /** More is not kept between two batches: a large payload made it so large. */
 const SCRATCH_BYTES_MAX = 1 << 20
 
-/** Per record: its seq, step, time, weight, where its values begin in the arena, the next of its group. */
-const FIELDS = 6
+/** Per record: its seq, step, time, weight, where its values begin, the next of its group, its mark. */
+const FIELDS = 7
 const SEQ = 0
 const STEP = 1
 const TIME = 2
 const WEIGHT = 3
 const VALUES_AT = 4
 const NEXT = 5
+const MARK = 6
 
 export class BatchBuilder implements RecordSink {
-  readonly instance: InstanceId
   /** 0 until the first record of a new builder decides it. */
   firstSeq = 0
   /** Records, of all kinds. */
@@ -55,6 +57,7 @@ export class BatchBuilder implements RecordSink {
   /** Upper bound of the size of the finished blob. */
   bytes = HEAD_BYTES_MAX
   readonly #head: Uint8Array
+  #instance: InstanceId = ''
   #values = new Float64Array(4096)
   #valueCount = 0
   #records = new Float64Array(FIELDS * 256)
@@ -63,10 +66,19 @@ export class BatchBuilder implements RecordSink {
   #payloads: PayloadDraft[] = []
 
   constructor(instance: InstanceId) {
-    this.instance = instance
     this.#head = new Uint8Array(HEAD_FIXED_BYTES)
     new DataView(this.#head.buffer).setUint16(0, BATCH_MAGIC, true)
     this.#head[2] = BATCH_VERSION
+    this.instance = instance
+  }
+
+  get instance(): InstanceId {
+    return this.#instance
+  }
+
+  /** Creating a builder costs more than a small batch, so one may serve several instances in turn. */
+  set instance(instance: InstanceId) {
+    this.#instance = instance
     for (let i = 0; i < 16; i++) {
       this.#head[INSTANCE_AT + i] = Number.parseInt(instance.slice(2 * i, 2 * i + 2), 16)
     }
@@ -90,7 +102,7 @@ export class BatchBuilder implements RecordSink {
 
   values(
     seq: number, layout: number, step: number, weight: number, time: number,
-    values: Float64Array, at: number, count: number,
+    values: Float64Array, at: number, count: number, mark = 0,
   ): void {
     this.#admit(seq, count)
     const arena = this.#room(count)
@@ -104,11 +116,14 @@ export class BatchBuilder implements RecordSink {
     records[field + TIME] = time
     records[field + WEIGHT] = weight
     records[field + VALUES_AT] = start
+    records[field + MARK] = mark
     // An id never has two sizes in one instance; if a damaged writer made two, they become two groups.
-    const key = layout * (LAYOUT_NAMES_MAX + 1) + count
+    const id = layout * (LAYOUT_NAMES_MAX + 1) + count
+    // Records that belong to no row have groups of their own, which readers of rows never see.
+    const key = mark !== 0 && placementOf(mark) === Placement.unmatched ? -1 - id : id
     let group = this.#groups.get(key)
     if (group === undefined) {
-      group = { layout, columns: count, count: 0, first: field, last: field, weighted: false }
+      group = { layout, columns: count, count: 0, first: field, last: field, weighted: false, marked: false }
       this.#groups.set(key, group)
       this.bytes += GROUP_BYTES_MAX + (count >> 2) + 1
     }
@@ -116,6 +131,11 @@ export class BatchBuilder implements RecordSink {
     group.last = field
     group.count++
     if (weight === weight) group.weighted = true
+    if (group.marked) this.bytes += MARK_BYTES_MAX
+    else if (mark !== 0) {
+      group.marked = true
+      this.bytes += MARK_BYTES_MAX * group.count
+    }
     this.points += count
     this.bytes += RECORD_BYTES_MAX + 8 * count
   }
@@ -178,6 +198,11 @@ export class BatchBuilder implements RecordSink {
     const timeMode = out.sequence(times, n, bases.time)
     if (timeMode !== Coding.raw) bases.time = times[0]!
     out.bytes[modeAt] = seqMode | (stepMode << 2) | (timeMode << 4) | (group.weighted ? WEIGHTED : 0)
+    if (group.marked) {
+      out.bytes[modeAt]! |= MARKED
+      const codingAt = out.at++
+      out.bytes[codingAt] = out.sequence(this.#field(group, MARK), n, 0)
+    }
     const columns = group.columns + (group.weighted ? 1 : 0)
     const tagsAt = out.at
     out.at += (columns + 3) >> 2

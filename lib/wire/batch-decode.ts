@@ -8,10 +8,12 @@
  * It does not know metric names: layout records are payloads like others.
  */
 import { BATCH_POINTS_MAX, BATCH_RECORDS_MAX, FRAME_BYTES_MAX } from './limits.ts'
+import { Placement, placementOf } from '../record/call-mark.ts'
 import { Kind, type InstanceId } from '../record/index.ts'
 import { crc32 } from '../base/crc32.ts'
 import {
-  bad, BATCH_MAGIC, BATCH_VERSION, Coding, Column, CRC_BYTES, HEAD_FIXED_BYTES, INSTANCE_AT, Reader, WEIGHTED,
+  bad, BATCH_MAGIC, BATCH_VERSION, Coding, Column, CRC_BYTES, HEAD_FIXED_BYTES, INSTANCE_AT, MARKED, Reader,
+  WEIGHTED,
 } from './batch-format.ts'
 
 export interface BatchHead {
@@ -31,6 +33,8 @@ export interface Group {
   times: Float64Array
   /** NaN where a record had none; null when none had. */
   weights: Float64Array | null
+  /** Of calls without a step (record/call-mark.ts), 0 for the others; null when all had a step. */
+  marks: Float64Array | null
   /** Names of the layout. */
   width: number
   /** Column by column: value `c` of record `i` is at `c * count + i`. One array, as a thousand cost more. */
@@ -53,12 +57,15 @@ export interface GroupOutline extends Group {
 
 export interface Batch extends BatchHead {
   groups: Group[]
+  /** The records that belong to no row. `points` includes theirs. */
+  unmatched: Group[]
   /** In seq order. */
   payloads: BatchPayload[]
 }
 
 export interface BatchOutline extends Batch {
   groups: GroupOutline[]
+  unmatched: GroupOutline[]
 }
 
 interface Parts extends BatchHead {
@@ -77,26 +84,31 @@ export const decodeBatch = (blob: Uint8Array): Batch => readBatch(blob, readValu
 /** As `decodeBatch`, for who wants few of its columns, or none: each is decoded when it is asked for. */
 export const outlineBatch = (blob: Uint8Array): BatchOutline => readBatch(blob, passValues)
 
-function readBatch<G extends Group>(blob: Uint8Array, finish: Finish<G>): Batch & { groups: G[] } {
+function readBatch<G extends Group>(
+  blob: Uint8Array, finish: Finish<G>,
+): Batch & { groups: G[]; unmatched: G[] } {
   const reader = open(blob)
   const head = readHead(reader)
   const seen = new Uint8Array(head.records)
   const bases = { step: 0, time: 0 }
   const groups: G[] = []
+  const unmatched: G[] = []
   let points = 0
+  let records = head.payloads
   for (let i = 0; i < head.groups; i++) {
     const group = readGroup(reader, head, bases, seen, head.points - points, finish)
     points += group.width * group.count
-    groups.push(group)
+    records += group.count
+    if (placementOf(group.marks?.[0] ?? 0) === Placement.unmatched) unmatched.push(group)
+    else groups.push(group)
   }
   const payloads = head.payloads === 0 ? [] : readPayloads(reader, head, bases.time, seen)
   if (reader.at !== reader.end) throw bad(`${reader.end - reader.at} trailing bytes`)
   if (points !== head.points) throw bad(`it contains ${points} points but declares ${head.points}`)
   // Seqs are unique (`mark`), so the count tells whether any is missing.
-  const records = groups.reduce((sum, group) => sum + group.count, payloads.length)
   if (records !== head.records) throw bad(`it contains ${records} records but declares ${head.records}`)
   const { instance, firstSeq, lastSeq } = head
-  return { instance, firstSeq, lastSeq, points, groups, payloads }
+  return { instance, firstSeq, lastSeq, points, groups, unmatched, payloads }
 }
 
 const DIGITS = [...'0123456789abcdef'].map((digit) => digit.charCodeAt(0))
@@ -150,7 +162,6 @@ function readGroup<G extends Group>(
     throw bad(`a group has ${names} columns and ${count} records`)
   }
   const mode = reader.u8()
-  if (mode >= 2 * WEIGHTED) throw bad(`group mode ${mode} is unknown`)
   const seqs = readSeqs(reader, mode & 3, count, head, seen)
   const stepMode = (mode >> 2) & 3
   const steps = reader.sequence(stepMode, count, bases.step)
@@ -158,7 +169,14 @@ function readGroup<G extends Group>(
   const times = reader.sequence(timeMode, count, bases.time)
   if (stepMode !== Coding.raw) bases.step = steps[0]!
   if (timeMode !== Coding.raw) bases.time = times[0]!
-  return finish(reader, { layout, count, width: names, seqs, steps, times }, (mode & WEIGHTED) !== 0)
+  const marks = (mode & MARKED) === 0 ? null : readMarks(reader, count)
+  return finish(reader, { layout, count, width: names, seqs, steps, times, marks }, (mode & WEIGHTED) !== 0)
+}
+
+function readMarks(reader: Reader, count: number): Float64Array {
+  const marks = reader.sequence(reader.u8(), count, 0)
+  if (!marks.every((mark) => Number.isSafeInteger(mark) && mark >= 0)) throw bad('a mark is out of range')
+  return marks
 }
 
 /** Tags of the columns, the weights behind the values: two bits each. */
@@ -166,20 +184,20 @@ const tagOf = ({ bytes }: Reader, tagsAt: number, column: number): number =>
   (bytes[tagsAt + (column >> 2)]! >> (2 * (column & 3))) & 3
 
 function readValues(reader: Reader, begun: Begun, weighted: boolean): Group {
-  const { layout, count, width, seqs, steps, times } = begun
+  const { layout, count, width, seqs, steps, times, marks } = begun
   const all = width + (weighted ? 1 : 0)
   const tagsAt = reader.take((all + 3) >> 2)
   const values = new Float64Array(width * count)
   const weights = weighted ? new Float64Array(count) : null
   for (let c = 0; c < width; c++) readColumn(reader, tagOf(reader, tagsAt, c), values, c * count, count)
   if (weights !== null) readColumn(reader, tagOf(reader, tagsAt, width), weights, 0, count)
-  return { layout, count, width, seqs, steps, times, weights, values }
+  return { layout, count, width, seqs, steps, times, weights, marks, values }
 }
 
 const NO_VALUES = new Float64Array(0)
 
 function passValues(reader: Reader, begun: Begun, weighted: boolean): GroupOutline {
-  const { layout, count, width, seqs, steps, times } = begun
+  const { layout, count, width, seqs, steps, times, marks } = begun
   const tagsAt = reader.take((width + (weighted ? 1 : 0) + 3) >> 2)
   const places = new Uint32Array(width)
   for (let c = 0; c < width; c++) places[c] = reader.take(sizeOf(tagOf(reader, tagsAt, c), count))
@@ -190,7 +208,7 @@ function passValues(reader: Reader, begun: Begun, weighted: boolean): GroupOutli
     readColumn(reader, tagOf(reader, tagsAt, column), out, to, count)
   }
   // A spread of `begun` would cost more than the rest of a small batch.
-  return { layout, count, width, seqs, steps, times, weights, values: NO_VALUES, read }
+  return { layout, count, width, seqs, steps, times, weights, marks, values: NO_VALUES, read }
 }
 
 /** Ascending within a group, inside the batch, and not in another group. */

@@ -1,7 +1,7 @@
 /**
  * The batch blob, its constants and number codings; both directions of each coding stand side by side here.
- * docs/contributing/protocol.md draws the layout. Offsets and modes are format: whoever changes them raises
- * BATCH_VERSION.
+ * docs/contributing/protocol.md draws the layout. Offsets and modes are format: stored batches stay readable
+ * only if a change uses a free bit, or raises BATCH_VERSION.
  */
 import { damaged } from './damaged.ts'
 
@@ -13,10 +13,12 @@ export const HEAD_FIXED_BYTES = 20
 export const CRC_BYTES = 4
 /** Fixed part, five varints of the head (8 each), crc. */
 export const HEAD_BYTES_MAX = HEAD_FIXED_BYTES + 5 * 8 + CRC_BYTES
-/** Three varints (5 + 3 + 3), the mode byte, tag byte of the weights. */
-export const GROUP_BYTES_MAX = 13
+/** Three varints (5 + 3 + 3), the mode byte, the coding of the marks, tag byte of the weights. */
+export const GROUP_BYTES_MAX = 14
 /** seq 3 (deltas below 65,536), step 8, time 8, weight 8. */
 export const RECORD_BYTES_MAX = 27
+/** For each record of a group that has marks. */
+export const MARK_BYTES_MAX = 8
 /** seq 3, kind 1, time 8, length 4; the body comes on top. */
 export const PAYLOAD_BYTES_MAX = 16
 
@@ -29,6 +31,8 @@ export const Column = { same32: 0, same64: 1, f32: 2, f64: 3 } as const
  * follows.
  */
 export const WEIGHTED = 64
+/** … and this bit when marks (record/call-mark.ts) follow the times: their coding, then their sequence. */
+export const MARKED = 128
 
 /** Bytes that Writer.signed needs. */
 function signedBytes(n: number): number {

@@ -13,6 +13,7 @@ export type { Ack, Decision, End, EndRequest, Hello, Layout, Refuse, Skip, Welco
 export { decisionSchema, layoutsSchema, originSchema, schemas } from './bodies.ts'
 export { ObservationEncoder, type WireObservation } from './observations.ts'
 export { BatchBuilder } from './batch-build.ts'
+export { encodeBatch } from './batch-encode.ts'
 export {
   decodeBatch, outlineBatch, peekBatch, type Batch, type BatchOutline, type Group, type GroupOutline,
 } from './batch-decode.ts'

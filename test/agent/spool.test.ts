@@ -234,7 +234,7 @@ describe('the rest of a batch', () => {
           return builder.finish()
         }
         const from = 1 + (cut % records.length)
-        expect(decodeBatch(batchFrom(A, build(1), from))).toEqual(decodeBatch(build(from)))
+        expect(decodeBatch(batchFrom(build(1), from))).toEqual(decodeBatch(build(from)))
       },
     ))
   })

@@ -75,7 +75,7 @@ const batches: Target = {
     const again = recordsOf(decodeBatch(builder.finish()))
     law(isDeepStrictEqual(again, records), 'records survive a second coding')
     const middle = firstSeq + ((lastSeq - firstSeq) >> 1)
-    const rest = recordsOf(decodeBatch(batchFrom(instance, input, middle)))
+    const rest = recordsOf(decodeBatch(batchFrom(input, middle)))
     law(isDeepStrictEqual(rest, records.slice(middle - firstSeq)), 'the rest of a batch is its rest')
     return `${batch.groups.length > 3} ${batch.payloads.length > 3} ${points > 100} ${lastSeq > firstSeq}`
   },

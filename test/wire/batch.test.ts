@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { BATCH_POINTS_MAX, BATCH_RECORDS_MAX } from '../../lib/wire/limits.ts'
 import { crc32 } from '../../lib/base/crc32.ts'
+import { Placement, placementOf } from '../../lib/record/call-mark.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { BatchBuilder, decodeBatch, outlineBatch, peekBatch } from '../../lib/wire/index.ts'
 import { build, feed, instanceArb, recordsArb, recordsOf, type Rec } from './records.ts'
@@ -33,17 +34,25 @@ describe('what was built is what is read', () => {
     }), { numRuns: rounds(400) })
   })
 
+  it('with the records that belong to no row apart from the others', () => {
+    fc.assert(fc.property(instanceArb, recordsArb, (instance, records) => {
+      const batch = decodeBatch(build(instance, records))
+      const apart = records.filter((one) => 'mark' in one && placementOf(one.mark) === Placement.unmatched)
+      expect(recordsOf({ ...batch, groups: [], payloads: [] })).toStrictEqual(apart)
+    }), { numRuns: rounds(200) })
+  })
+
   it('also column by column, in any order', () => {
     fc.assert(fc.property(instanceArb, recordsArb, (instance, records) => {
       const blob = build(instance, records)
-      const { groups, ...batch } = decodeBatch(blob)
-      const { groups: outlines, ...outline } = outlineBatch(blob)
+      const { groups, unmatched, ...batch } = decodeBatch(blob)
+      const { groups: outlines, unmatched: others, ...outline } = outlineBatch(blob)
       expect(outline).toStrictEqual(batch)
-      expect(outlines.map(({ read, ...group }) => {
+      expect([...outlines, ...others].map(({ read, ...group }) => {
         const values = new Float64Array(group.width * group.count)
         for (let c = group.width - 1; c >= 0; c--) read(c, values, c * group.count)
         return { ...group, values }
-      })).toStrictEqual(groups)
+      })).toStrictEqual([...groups, ...unmatched])
     }), { numRuns: rounds(200) })
   })
 

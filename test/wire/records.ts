@@ -4,7 +4,9 @@ import { BatchBuilder, type Batch } from '../../lib/wire/index.ts'
 
 /** One record as plain data; `weight` NaN means none. */
 export type Rec =
-  | { seq: number; layout: number; step: number; weight: number; time: number; values: number[] }
+  | {
+    seq: number; layout: number; step: number; weight: number; time: number; values: number[]; mark?: number
+  }
   | { seq: number; kind: Kind; time: number; body: Uint8Array }
 
 export function feed(sink: RecordSink, records: readonly Rec[]): void {
@@ -13,7 +15,7 @@ export function feed(sink: RecordSink, records: readonly Rec[]): void {
     // Values stand at an odd place of a larger array, as in a journal's ring.
     else {
       const ring = Float64Array.of(9, 9, 9, ...r.values, 9)
-      sink.values(r.seq, r.layout, r.step, r.weight, r.time, ring, 3, r.values.length)
+      sink.values(r.seq, r.layout, r.step, r.weight, r.time, ring, 3, r.values.length, r.mark)
     }
   }
 }
@@ -27,12 +29,13 @@ export function build(instance: string, records: readonly Rec[]): Uint8Array {
 /** The records of a batch in seq order, by value. */
 export function recordsOf(batch: Batch): Rec[] {
   const list: Rec[] = batch.payloads.map((p) => ({ ...p, body: new Uint8Array(p.body) }))
-  for (const g of batch.groups) {
+  for (const g of [...batch.groups, ...batch.unmatched]) {
     for (let i = 0; i < g.count; i++) {
       list.push({
         seq: g.seqs[i]!, layout: g.layout, step: g.steps[i]!, time: g.times[i]!,
         weight: g.weights === null ? NaN : g.weights[i]!,
         values: Array.from({ length: g.width }, (_, c) => g.values[c * g.count + i]!),
+        ...g.marks?.[i] ? { mark: g.marks[i]! } : {},
       })
     }
   }
@@ -59,7 +62,8 @@ const payload = fc.record({ kind, time, body })
 const values = fc.nat(widths.length - 1).chain((layout) => fc.record({
   layout: fc.constant(layout), step, weight, time,
   values: fc.array(value, { minLength: widths[layout]!, maxLength: widths[layout]! }),
-}))
+  mark: fc.oneof(fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER })),
+}, { requiredKeys: ['layout', 'step', 'weight', 'time', 'values'] }))
 /** What a trainer does: one layout, rising steps, values that stay or move. */
 const calm = fc.tuple(fc.nat(1e6), fc.nat(50), fc.integer({ min: 1, max: 60 }))
   .map(([from, stride, n]) => Array.from({ length: n }, (_, i) => ({

@@ -105,7 +105,7 @@ export class Splitter {
   }
 
   #batch(instance: string, data: Uint8Array): { data: Uint8Array; points: number }[] {
-    const { firstSeq, groups, payloads } = decodeBatch(data)
+    const { firstSeq, groups, unmatched, payloads } = decodeBatch(data)
     const builders = this.#each(() => new BatchBuilder(instance))
     for (const builder of builders) builder.reset(firstSeq)
     const records: Adding[] = []
@@ -114,7 +114,9 @@ export class Splitter {
       const { id, names } = kind === Kind.layout ? jsonOf(body) : {}
       if (typeof id === 'number' && Array.isArray(names)) this.#layout(instance, id, names.map(String))
     }
-    for (const group of groups) for (const one of this.#values(instance, group, builders)) records.push(one)
+    for (const group of [...groups, ...unmatched]) {
+      for (const one of this.#values(instance, group, builders)) records.push(one)
+    }
     const sums = this.#sumsOf(instance)
     for (const { seq, kind, time, body } of payloads) {
       records.push({ seq, add: () => builders.forEach((builder, part) => {
@@ -127,7 +129,7 @@ export class Splitter {
   }
 
   #values(instance: string, group: Group, builders: readonly BatchBuilder[]): Adding[] {
-    const { layout, count, width, seqs, steps, times, weights, values } = group
+    const { layout, count, width, seqs, steps, times, weights, marks, values } = group
     const sums = this.#sumsOf(instance)
     // Of a layout that nobody has defined, nothing can be named: it stays together.
     const columns = this.#columns.get(instance)?.get(layout)
@@ -137,7 +139,7 @@ export class Splitter {
       const own = columns[part]!
       if (own.length === 0) return builder.payload(seq, KIND_VALUES_ELSEWHERE, times[i]!, FILLER[1])
       for (const [to, column] of own.entries()) row[to] = values[column * count + i]!
-      builder.values(seq, layout, steps[i]!, weights?.[i] ?? NaN, times[i]!, row, 0, own.length)
+      builder.values(seq, layout, steps[i]!, weights?.[i] ?? NaN, times[i]!, row, 0, own.length, marks?.[i])
       sums.logged[part]! += own.length
     }) }))
   }
