@@ -6,7 +6,7 @@
  * It writes nothing: cells and deletions are reader.ts, damage is recovery.ts.
  */
 import { Kind, type RecordSink } from '../record/index.ts'
-import { BODY, FLAG_WEIGHT, HEAD_BYTES, RECORD, STEP, TIME, type Header } from './format.ts'
+import { BODY, extrasOf, FLAG_MARK, FLAG_WEIGHT, HEAD_BYTES, RECORD, STEP, TIME, type Header } from './format.ts'
 import { SegmentFiles } from './segment-files.ts'
 import { findRecord, kindAt, walk, window } from './window.ts'
 
@@ -184,9 +184,11 @@ export class Cursor {
       this.#sink.payload(seq, kind, time, u8.subarray(start, start + count))
       return
     }
-    const weighted = (i32[w + RECORD.mark]! >>> 24) & FLAG_WEIGHT
-    const weight = weighted === 0 ? NaN : f64[d + BODY]!
+    const flags = i32[w + RECORD.mark]! >>> 24
+    const first = d + BODY + extrasOf(flags)
+    const weight = flags & FLAG_WEIGHT ? f64[d + BODY]! : NaN
+    const mark = flags & FLAG_MARK ? f64[first - 1] : 0
     const layout = i32[w + RECORD.layout]! >>> 0
-    this.#sink.values(seq, layout, f64[d + STEP]!, weight, time, f64, d + BODY + weighted, count)
+    this.#sink.values(seq, layout, f64[d + STEP]!, weight, time, f64, first, count, mark)
   }
 }

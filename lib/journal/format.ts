@@ -85,11 +85,15 @@ export const AGENT_COPY = 8
 /** Word indexes (32 bits) in a record. */
 export const RECORD = { commit: 0, size: 1, seq: 2, mark: 3, layout: 4, count: 5 } as const
 export const HEAD_BYTES = 40
-/** Double indexes in a record; a weight, when there is one, comes before the values. */
+/** Double indexes in a record. A weight and a call mark, if any, precede the values in this order. */
 export const STEP = 3
 export const TIME = 4
 export const BODY = 5
 export const FLAG_WEIGHT = 1
+export const FLAG_MARK = 2
+
+/** The doubles between the head and the values of a record with these flags. */
+export const extrasOf = (flags: number): number => (flags & FLAG_WEIGHT) + ((flags & FLAG_MARK) >> 1)
 
 export const LOCK_NONE = 0
 export const LOCK_POSIX = 1
@@ -133,9 +137,8 @@ export function checkRecord(seed: number, words: Int32Array, w: number, bytes: n
   const mark = words[w + RECORD.mark]!
   const kind = (mark >>> 16) & 255
   const count = words[w + RECORD.count]!
-  const weighted = (mark >>> 24) & FLAG_WEIGHT
   if (kind !== Kind.pad) {
-    const body = kind === Kind.values ? 8 * (count + weighted) : pad8(count)
+    const body = kind === Kind.values ? 8 * (count + extrasOf(mark >>> 24)) : pad8(count)
     if (kind > KIND_MAX || count < 0 || HEAD_BYTES + body !== size) return 0
     if (size > bytes) return -size
   }

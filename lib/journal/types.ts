@@ -26,8 +26,9 @@ export interface JournalWriter {
   /** Where values go between begin and commit; read it anew after each begin. */
   readonly f64: Float64Array
   /** Index into `f64` for the first value, or -1: no room, call `drop`. */
-  begin(count: number, weighted: boolean): number
-  commit(layout: number, count: number, step: number, weight: number, time: number): void
+  begin(count: number, weighted: boolean, marked?: boolean): number
+  /** `weight` and `mark` (record/call-mark.ts) are stored only if `begin` has announced them. */
+  commit(layout: number, count: number, step: number, weight: number, time: number, mark?: number): void
   /** Counts `count` points of this layout as lost; they are reported in-band when there is room. */
   drop(layout: number, count: number): void
   /** Names a layout; false when the names do not fit in one record (split them). */

@@ -12,7 +12,8 @@ import { RECORD_BYTES_MAX, SEGMENT_RETRY_MS } from './limits.ts'
 import { Kind } from '../record/index.ts'
 import { crcWords } from './crc.ts'
 import {
-  AGENT, BODY, FLAG_WEIGHT, HEAD_BYTES, OWNER, RECORD, STEP, TIME, pad8, scratchOf, seedOf, type Views,
+  AGENT, BODY, FLAG_MARK, FLAG_WEIGHT, HEAD_BYTES, OWNER, RECORD, STEP, TIME, pad8, scratchOf, seedOf,
+  type Views,
 } from './format.ts'
 import { Layouts, Losses, type Definition } from './layouts.ts'
 import { OwnerHeader } from './owner-header.ts'
@@ -25,6 +26,7 @@ import type { JournalWriter } from './types.ts'
 const { commit: COMMIT, size: SIZE, seq: SEQ, mark: MARK, layout: LAYOUT, count: COUNT } = RECORD
 const { even: EVEN, odd: ODD, head: HEAD } = OWNER
 const [STEP_AT, TIME_AT, BODY_AT, HEAD_SIZE, WEIGHT] = [STEP, TIME, BODY, HEAD_BYTES, FLAG_WEIGHT]
+const MARKED = FLAG_MARK
 
 /** Who it is, reports of losses and the end come through although the cap is reached. */
 const ABOVE_CAP: readonly Kind[] = [Kind.open, Kind.lost, Kind.refused, Kind.end]
@@ -67,16 +69,17 @@ export class Writer implements JournalWriter {
     this.#settle(place)
   }
 
-  begin(count: number, weighted: boolean): number {
-    const flags = weighted ? WEIGHT : 0
-    const size = HEAD_SIZE + 8 * (count + flags)
+  begin(count: number, weighted: boolean, marked = false): number {
+    const flags = (weighted ? WEIGHT : 0) | (marked ? MARKED : 0)
+    const extras = (weighted ? 1 : 0) + (marked ? 1 : 0)
+    const size = HEAD_SIZE + 8 * (count + extras)
     if (size > this.#room && !this.#makeRoom(size, false)) return -1
     this.#size = size
     this.#flags = flags
-    return (this.#word >> 1) + BODY_AT + flags
+    return (this.#word >> 1) + BODY_AT + extras
   }
 
-  commit(layout: number, count: number, step: number, weight: number, time: number): void {
+  commit(layout: number, count: number, step: number, weight: number, time: number, mark = 0): void {
     const w = this.#word
     const i32 = this.#i32
     const f64 = this.f64
@@ -84,7 +87,9 @@ export class Writer implements JournalWriter {
     i32[w + COUNT] = count
     f64[(w >> 1) + STEP_AT] = step
     f64[(w >> 1) + TIME_AT] = time
-    if (this.#flags !== 0) f64[(w >> 1) + BODY_AT] = weight
+    const flags = this.#flags
+    if (flags & WEIGHT) f64[(w >> 1) + BODY_AT] = weight
+    if (flags & MARKED) f64[(w >> 1) + BODY_AT + (flags & WEIGHT)] = mark
     if (!this.#append(Kind.values, count)) this.drop(layout, count)
   }
 

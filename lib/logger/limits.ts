@@ -71,5 +71,3 @@ export const HEAD_WAIT_MS = 30_000
 export const STEP_WAIT_MS = 10_000
 /** Meanwhile, `init()` reads the job's log this often (ms). */
 export const JOB_LOG_POLL_MS = 50
-/** Layouts that a process reports as logged without a step. It bounds the aggregator's comparisons. */
-export const COUNTED_LAYOUTS_MAX = 256

@@ -11,7 +11,8 @@ import { monotonicMs, wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import type { JournalWriter } from '../journal/index.ts'
 import { RECORD_BYTES_MAX } from '../journal/limits.ts'
-import { COUNTED_LAYOUTS_MAX, REENTRANT_MAX } from './limits.ts'
+import { REENTRANT_MAX } from './limits.ts'
+import { Marks, ofPart } from './marks.ts'
 import { BESTS, Kind, MERGES, REDUCES, UNLOGGED_MAX, type Bodies, type Mesh } from '../record/index.ts'
 import { parseState, stateTextOf, type RunState } from '../record/run-state.ts'
 import type { States } from './run-state.ts'
@@ -38,8 +39,7 @@ export class Recorder {
   readonly refusals = new Refusals()
   /** The name in the last `run.artifact()`, for the message of an exit that times out. */
   lastArtifact: string | null = null
-  /** The job has other ranks, which may count their steps differently. */
-  hasPeers = false
+  readonly marks = new Marks()
   readonly #journal: JournalWriter
   readonly #shapes: Shapes
   /** Newest first. */
@@ -67,7 +67,6 @@ export class Recorder {
   /** The loaded state, until a call has needed its step or has named its own. */
   #unplaced: { state: RunState; states: States } | null = null
   #omitsSteps = false
-  readonly #countedLayouts = new Set<number>()
   readonly #onLate: () => void
   /** Undefined if it is not known; see RunFacts. */
   readonly #mesh: Mesh | null | undefined
@@ -148,10 +147,12 @@ export class Recorder {
   counts(type: 'histogram' | 'confusion', name: string, step: number | null, parts: object[]): void {
     this.#between(type, name, () => {
       const spans = this.#counted.someOf([`${type} ${name}`])
-      if (step !== null) take(spans, step)
+      if (step !== null) take(spans, this.marks.namedStep = step)
       this.#settle(step != null)
       this.#step = step ?? nextStep(spans, this.#step)
-      return parts.every((one) => this.#payload(Kind.counts, { name, step: this.#step, [type]: one }))
+      const first = step === null ? this.marks.ofMedia(this.#step) : {}
+      return parts.every((one, i) =>
+        this.#payload(Kind.counts, { name, step: this.#step, [type]: one, ...ofPart(first, i) }))
     })
   }
 
@@ -219,6 +220,7 @@ export class Recorder {
       const metrics = options.metrics === undefined ? undefined : [options.metrics].flat()
       if (step < 0 || metrics?.some((glob) => typeof glob !== 'string') === true) return false
       this.#step = step
+      this.marks.forget()
       this.#unplaced = null
       this.#shapes.steps.rewind(step, metrics)
       this.#shapes.bests.rewindAfter(step, metrics)
@@ -254,6 +256,7 @@ export class Recorder {
   /** A step that only the ledger knows is looked up when a call needs it, because that takes a process. */
   continueFrom(state: RunState, states: States): void {
     this.#unplaced = { state: states.resolve(state), states }
+    this.marks.forget()
     if (this.#omitsSteps || this.#unplaced.state.step !== null) this.#place()
   }
 
@@ -370,7 +373,7 @@ export class Recorder {
       if (given !== undefined && given !== null) {
         step = stepOf(given)
         if (step < 0) return this.#refuseAll('step', values, given)
-        this.#step = step
+        this.#step = this.marks.namedStep = step
       }
       const last = this.#last
       if (last !== null && typeof values === 'object') {
@@ -412,7 +415,8 @@ export class Recorder {
     const names = shape.names
     const count = names.length
     const journal = this.#journal
-    const at = journal.begin(count, !Number.isNaN(weight))
+    const isMarked = step < 0 && this.marks.hasPeers
+    const at = journal.begin(count, !Number.isNaN(weight), isMarked)
     if (at < 0) return false
     const f64 = journal.f64
     let i = 0
@@ -428,7 +432,7 @@ export class Recorder {
     if (step >= 0) take(shape.spans, step)
     else step = this.#step = nextStep(shape.spans, this.#step)
     if (shape.best !== null) this.#shapes.bests.take(shape.best, f64, at, step)
-    journal.commit(shape.id, count, step, weight, wallMs())
+    journal.commit(shape.id, count, step, weight, wallMs(), isMarked ? this.marks.ofValues(step) : 0)
     return true
   }
 
@@ -483,33 +487,25 @@ export class Recorder {
     const journal = this.#journal
     this.#settle(step >= 0)
     const now = wallMs()
-    if (step < 0 && this.hasPeers) this.#noteCounted(shape, now)
+    const isMarked = step < 0 && this.marks.hasPeers
     const fresh = step < 0 && this.#isContinued ? shape.spans.filter(({ first, last }) => last < first) : []
     if (step >= 0) take(shape.spans, step)
     else step = this.#step = nextStep(shape.spans, this.#step)
     for (const span of fresh) span.first = 0
     if (shape.best !== null) this.#shapes.bests.take(shape.best, numbers, 0, step)
+    const mark = isMarked ? this.marks.ofValues(step) : 0
     let from = 0
     for (const { id, names } of shape.layouts) {
       const count = names.length
-      const at = journal.begin(count, !Number.isNaN(weight))
+      const at = journal.begin(count, !Number.isNaN(weight), isMarked)
       if (at >= 0) {
         const { f64 } = journal
         for (let i = 0; i < count; i++) f64[at + i] = numbers[from + i]!
-        journal.commit(id, count, step, weight, now)
+        journal.commit(id, count, step, weight, now, mark)
       } else {
         journal.drop(id, count)
       }
       from += count
-    }
-  }
-
-  /** Tells the aggregator that this process chooses the steps of the shape (state/rows/step-drift.ts). */
-  #noteCounted({ layouts }: Shape, now: number): void {
-    const counted = this.#countedLayouts
-    for (const { id } of layouts) {
-      const isNew = !counted.has(id) && counted.size < COUNTED_LAYOUTS_MAX
-      if (isNew && this.#journal.payload(Kind.facts, { countedLayout: id }, now)) counted.add(id)
     }
   }
 

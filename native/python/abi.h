@@ -36,7 +36,7 @@ typedef struct {
 } Py_buffer;
 
 enum {
-  PYTHON_ABI_VERSION = 3, METH_KEYWORDS = 2, METH_FASTCALL = 0x80, T_UINT = 11, T_LONGLONG = 17,
+  PYTHON_ABI_VERSION = 3, METH_KEYWORDS = 2, METH_FASTCALL = 0x80, T_UINT = 11, T_BOOL = 14, T_LONGLONG = 17,
   Py_tp_methods = 64, Py_tp_members = 72, Py_tp_getset = 73, PyBUF_WRITABLE = 1,
   Py_TPFLAGS_BASETYPE = 1 << 10, Py_TPFLAGS_HAVE_VERSION_TAG = 1 << 18,
 };

@@ -16,25 +16,27 @@
 #include "abi.h"
 
 /* Raise it here and in native.py when the record, or any attribute that is named in this file, changes. */
-#define INTERFACE 3
+#define INTERFACE 4
 #define STEP_MAX ((1LL << 53) - 1)
 #define NO_STEP (-1)
 /* As in shapes.py. A call with this many names goes to Python, which has its values packed by pack(). */
 #define WIDE_NAMES 4096
 
 /* The format is in docs/contributing/journal.md. Cells are indexes of doubles in the journal's header. */
-enum { KIND_VALUES = 2, FLAG_WEIGHT = 1, CELL_EVEN = 16, CELL_ODD = 18, CELL_HEAD = 23 };
+enum { KIND_VALUES = 2, FLAG_WEIGHT = 1, FLAG_MARK = 2, CELL_EVEN = 16, CELL_ODD = 18, CELL_HEAD = 23 };
 typedef struct { uint32_t commit, size; uint64_t mark; uint32_t layout, count; double step, time; } Head;
 #define COMMIT_BYTES sizeof(uint32_t)
+/* As in marks.py. */
+enum { COUNTED = 1, PINNED = 2, PLACEMENTS = 8 };
 
 /* The base classes; _journal/native.py describes their fields. */
 enum { SEQ, POINTS, AT, END, LAP, CURSOR_FIELDS };
 typedef struct { PyObject head; long long first, last; } Span;
 typedef struct { PyObject head; long long cursor[CURSOR_FIELDS]; uint32_t seed; } Journal;
-typedef struct { PyObject head; long long step; bool busy, exclusive; } Run;
+typedef struct { PyObject head; long long step, named_step, marked_step; bool busy, exclusive, has_peers; } Run;
 
-/* The arguments of log(). A weight of 0 means that none was given. */
-typedef struct { PyObject *values; long long step; double weight; } Call;
+/* The arguments of log(). A weight of 0 means that none was given. A CountedStep is not a named step. */
+typedef struct { PyObject *values; long long step; double weight; bool is_named; } Call;
 
 /* What was looked up for the last call. Any call of the Python code ends its validity. */
 typedef struct {
@@ -52,6 +54,10 @@ static struct { PyObject *step, *weight, *log, *known, *nested, *journal, *u8, *
 /* The flag of forks.py. It is zero in a forked child until Python has detached the parent's journal. */
 static volatile char *unforked = (char[]){0};
 
+/* ticks.current and CountedStep, once marks.py has shared them. */
+static const long long *tick = (long long[]){0};
+static PyTypeObject *counted_step;
+
 static void release(Cache old) {
   Py_DecRef(old.names);
   Py_DecRef(old.journal);
@@ -67,11 +73,14 @@ static void replace_cache(Cache fresh) {
 
 /* --- arguments. Subclasses of int and float may have code of their own, so they are left to Python. */
 
-static bool read_int(PyObject *object, long long *out) {
+static inline bool read_digits(PyObject *integer, long long *out) {
   int overflow;
-  if (Py_TYPE(object) != &PyLong_Type && Py_TYPE(object) != &PyBool_Type) return false;
-  *out = PyLong_AsLongLongAndOverflow(object, &overflow);
+  *out = PyLong_AsLongLongAndOverflow(integer, &overflow);
   return !overflow && -STEP_MAX <= *out && *out <= STEP_MAX;
+}
+
+static bool read_int(PyObject *object, long long *out) {
+  return (Py_TYPE(object) == &PyLong_Type || Py_TYPE(object) == &PyBool_Type) && read_digits(object, out);
 }
 
 static inline bool read_number(PyObject *object, double *out) {
@@ -92,8 +101,12 @@ static bool read_call(PyObject *const *args, Py_ssize_t count, PyObject *keyword
     else if (keyword == name.weight && count < 3) weight = value;
     else return false;
   }
-  *call = (Call){args[0], NO_STEP, 0};
-  if (step != Py_None && !(read_int(step, &call->step) && call->step >= 0)) return false;
+  *call = (Call){args[0], NO_STEP, 0, false};
+  if (step != Py_None) {
+    call->is_named = Py_TYPE(step) != counted_step;
+    bool is_int = call->is_named ? read_int(step, &call->step) : read_digits(step, &call->step);
+    if (!is_int || call->step < 0) return false;
+  }
   return weight == Py_None || (read_number(weight, &call->weight) && call->weight > 0 &&
                                isfinite(call->weight));
 }
@@ -123,6 +136,12 @@ static void take_step(long long step) {
     if (step < span->first || span->last < span->first) span->first = step;
     if (step > span->last) span->last = step;
   }
+}
+
+/* As mark_values() of marks.py. */
+static double mark_values(Run *run) {
+  run->marked_step = run->step;
+  return (double)(PLACEMENTS * *tick + (run->step == run->named_step ? PINNED : COUNTED));
 }
 
 /* --- records, as Journal.put() */
@@ -172,8 +191,9 @@ static bool pack_values(PyObject *values, PyObject *names, Py_ssize_t count, cha
 static bool write_record(Run *run, const Call *call) {
   if (!*unforked || cache.run != run || PyDict_Size(call->values) != cache.count) return false;
   Journal *journal = (Journal *)cache.journal;
-  uint64_t flags = call->weight > 0 ? FLAG_WEIGHT : 0;
-  uint32_t values_at = sizeof(Head) + (flags ? 8 : 0), size = values_at + 8 * cache.count;
+  bool is_weighted = call->weight > 0, is_marked = run->has_peers && !call->is_named;
+  uint64_t flags = (is_weighted ? FLAG_WEIGHT : 0) | (is_marked ? FLAG_MARK : 0);
+  uint32_t values_at = sizeof(Head) + 8 * (is_weighted + is_marked), size = values_at + 8 * cache.count;
   long long stop = journal->cursor[AT] + size;
   if (stop > journal->cursor[END] || stop > cache.memory_bytes) return false;
   /* Allocating bytes never starts the garbage collector. run.summary reads them from layout.last. */
@@ -185,10 +205,12 @@ static bool write_record(Run *run, const Call *call) {
   if (fits) {
     run->step = call->step == NO_STEP ? next_step(run->step) : call->step;
     take_step(run->step);
+    if (call->is_named) run->named_step = run->step;
     uint64_t mark = (journal->cursor[SEQ] + 1) | (uint64_t)KIND_VALUES << 48 | flags << 56;
     Head head = {0, size, mark, cache.layout_id, cache.count, run->step, now_ms()};
     memcpy(covered, (char *)&head + COMMIT_BYTES, sizeof head - COMMIT_BYTES);
-    if (flags) memcpy(covered + sizeof head - COMMIT_BYTES, &call->weight, 8);
+    if (is_weighted) memcpy(covered + sizeof head - COMMIT_BYTES, &call->weight, 8);
+    if (is_marked) memcpy(covered + values_at - 8 - COMMIT_BYTES, &(double){mark_values(run)}, 8);
     append(journal, covered, size);
   }
   Py_DecRef(record);
@@ -347,6 +369,19 @@ static PyObject *watch_forks(PyObject *module __attribute__((unused)), PyObject 
   return Py_None;
 }
 
+/* share_marks(ticks, type). Neither is ever released, so both pointers stay valid. */
+static PyObject *share_marks(PyObject *module __attribute__((unused)), PyObject *const *args,
+                             Py_ssize_t count, PyObject *keywords __attribute__((unused))) {
+  Py_buffer view;
+  if (count != 2) PyErr_BadArgument();
+  if (count != 2 || PyObject_GetBuffer(args[0], &view, PyBUF_WRITABLE) < 0) return NULL;
+  tick = view.buf;
+  Py_IncRef(args[1]);
+  counted_step = (PyTypeObject *)args[1];
+  Py_IncRef(Py_None);
+  return Py_None;
+}
+
 static PyType_Slot span_slots[] = {
   {Py_tp_members, (PyMemberDef[]){{"first", T_LONGLONG, offsetof(Span, first), 0, NULL},
                                   {"last", T_LONGLONG, offsetof(Span, last), 0, NULL}, {0}}},
@@ -360,7 +395,10 @@ static PyType_Slot journal_slots[] = {
 /* inspect reads the signature from this text, and inherits the docstring from Run.log. */
 #define SIGNATURE "log($self, values=None, /, *more, step=None, weight=None, **odd)\n--\n\n"
 static PyType_Slot run_slots[] = {
-  {Py_tp_members, (PyMemberDef[]){{"_step", T_LONGLONG, offsetof(Run, step), 0, NULL}, {0}}},
+  {Py_tp_members, (PyMemberDef[]){{"_step", T_LONGLONG, offsetof(Run, step), 0, NULL},
+                                  {"_named_step", T_LONGLONG, offsetof(Run, named_step), 0, NULL},
+                                  {"_marked_step", T_LONGLONG, offsetof(Run, marked_step), 0, NULL},
+                                  {"_has_peers", T_BOOL, offsetof(Run, has_peers), 0, NULL}, {0}}},
   {Py_tp_getset, (PyGetSetDef[]){{"_busy", get_flag, set_flag, NULL, (void *)offsetof(Run, busy)},
                                  {"_exclusive", get_flag, set_flag, NULL, (void *)offsetof(Run, exclusive)},
                                  {0}}},
@@ -380,6 +418,7 @@ static bool add_class(PyObject *module, const char *path, int bytes, PyType_Slot
 
 __attribute__((visibility("default"))) PyObject *PyInit__writer(void) {
   static PyMethodDef functions[] = {{"watch_forks", watch_forks, METH_FASTCALL | METH_KEYWORDS, NULL},
+                                    {"share_marks", share_marks, METH_FASTCALL | METH_KEYWORDS, NULL},
                                     {"pack", pack, METH_FASTCALL | METH_KEYWORDS, NULL}, {0}};
   static PyModuleDef definition = {PyModuleDef_HEAD_INIT, .m_name = "rankzero._writer", .m_size = -1,
                                    .m_methods = functions};

@@ -37,9 +37,13 @@ def record_at(data, at, seed):
     if flags & 1:
         weight = struct.unpack_from("<d", data, start)[0]
         start += 8
+    marked = {}
+    if flags & 2:
+        marked["mark"] = struct.unpack_from("<d", data, start)[0]
+        start += 8
     values = struct.unpack_from("<%dd" % count, data, start)
     fields = dict(seq=seq, kind=kind, layout=layout, step=step, weight=weight, time=time, values=values)
-    return seq, kind, size, fields
+    return seq, kind, size, {**fields, **marked}
 
 
 def cells(journal, at, n):

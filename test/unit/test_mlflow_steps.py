@@ -5,7 +5,7 @@ from random import Random
 
 from rankzero._base.limits import STEP_MAX
 from rankzero._compat.mlflow.series import Repeats, Series
-from rankzero._logger.step_facts import CountedStep
+from rankzero._logger.marks import CountedStep
 
 
 class Metric:
@@ -63,8 +63,8 @@ class SeriesTest(unittest.TestCase):
         self.assertEqual(metric.stored, {3: 7, 4: 8})
         self.assertEqual(metric.history(), [(0, 7), (0, 8)])
 
-    def test_the_first_step_that_it_chooses_is_marked(self):
-        for numbered, steps, marked in [(-1, [0, 0, 0], [1]), (4, [0, 0], [5]), (-1, [0, 1, 2], [])]:
+    def test_every_step_that_it_chooses_is_counted(self):
+        for numbered, steps, marked in [(-1, [0, 0, 0], [0, 1, 2]), (4, [0, 0], [5, 6]), (-1, [0, 1], [0])]:
             series = Series(numbered, lambda event: None)
             placed = [series.place(step, 1) for step in steps]
             self.assertEqual([step for step in placed if isinstance(step, CountedStep)], marked)

@@ -44,6 +44,7 @@ SIZE_AND_MARK = struct.Struct("<IQ")
 """Layout, count, step, time: the rest of the head."""
 REST = struct.Struct("<IIdd")
 FLAG_WEIGHT = 1
+FLAG_MARK = 2
 SEQ_MASK = (1 << 48) - 1
 
 

@@ -18,7 +18,9 @@ REPORT_BYTES_MAX = RECORD_BYTES_MAX // 4
 class Layout:
     """One layout, with the packer of its values records: everything of a record behind the commit word."""
 
-    __slots__ = ("id", "names", "count", "size", "size_field", "id_fields", "pack", "time", "last")
+    __slots__ = (
+        "id", "names", "count", "size", "size_field", "id_fields", "pack", "pack_marked", "time", "last"
+    )
 
     def __init__(self, id: int, names: Sequence[str], time: int = 0) -> None:
         self.id = id
@@ -29,6 +31,7 @@ class Layout:
         self.size_field = struct.pack("<I", self.size)
         self.id_fields = struct.pack("<II", id, self.count)
         self.pack: Callable[..., bytes] = struct.Struct("<4sQ8sdd%dd" % self.count).pack
+        self.pack_marked: Callable[..., bytes] = struct.Struct("<IQ8sddd%dd" % self.count).pack
         self.time = time
         """When it was defined, ms since the epoch."""
         self.last = b""

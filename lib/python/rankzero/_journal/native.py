@@ -11,7 +11,7 @@ from zlib import crc32
 
 from .._base.version import __version__
 
-INTERFACE = 3
+INTERFACE = 4
 """As in writer.c. It tells a stale binary in a checkout, where the version stays the same."""
 BINARY = os.path.join("native", "build", "writer.abi3.so")
 OBJECT_HEADER_BYTES = 16
@@ -84,6 +84,12 @@ if TYPE_CHECKING or writer is None:
         """Calls that arrived during another call, and that it has yet to write."""
         _step: int
         """The step of the last log(), or of a resume() since then. -1 before the first."""
+        _named_step: int
+        """The last step that the script has passed, or -1."""
+        _marked_step: int
+        """The step of the last marked call (_logger/marks.py), or -1."""
+        _has_peers: bool
+        """The job has other ranks, so calls without a step are marked."""
         _busy: bool
         """A call is being written. Shapes, layouts and the ring may change only while it is set."""
         _exclusive: bool

@@ -12,8 +12,8 @@ from typing import Any, Dict, Iterable, List, Optional, Sequence, Tuple
 from zlib import crc32
 
 from .._base.format import (
-    ACKED, BEAT, CLOSED, COMMIT, EPOCH, EVEN, FLAG_WEIGHT, HEAD, HEAD_BYTES, LOST, ODD, OVERFLOW_DONE,
-    PROMISED, REFUSED, REST, SIZE_AND_MARK, TRIMMED, Kind, checked, json_bytes, pad8, sealed,
+    ACKED, BEAT, CLOSED, COMMIT, EPOCH, EVEN, FLAG_MARK, FLAG_WEIGHT, HEAD, HEAD_BYTES, LOST, ODD,
+    OVERFLOW_DONE, PROMISED, REFUSED, REST, SIZE_AND_MARK, TRIMMED, Kind, checked, json_bytes, pad8, sealed,
 )
 from .._base.limits import RECORD_BYTES_MAX, SEGMENT_RETRY_MS
 from .files import Place, close_map
@@ -24,6 +24,7 @@ from .storage import Placed
 ABOVE_CAP = (Kind.open, Kind.lost, Kind.refused, Kind.end)
 """Who it is, reports of losses and the end come through although the cap is reached."""
 VALUES_MARK = Kind.values << 48
+MARKED_VALUES = VALUES_MARK | FLAG_MARK << 56
 _DOUBLE = struct.Struct("<d")
 
 
@@ -45,18 +46,24 @@ class Journal(Placed):
 
     # --- writing
 
-    def put(self, layout: Layout, step: int, numbers: Iterable[float]) -> bool:
+    def put(self, layout: Layout, step: int, numbers: Iterable[float], mark: int = 0) -> bool:
         """Writes one record of values; False when there is no room: call drop(). Numbers are not checked."""
         seq, points, at, end, lap = self._cursor
-        stop = at + layout.size
+        size = layout.size + 8 if mark else layout.size
+        stop = at + size
         if stop > end:
-            return self.put_slowly(layout, step, None, numbers)
+            return self.put_slowly(layout, step, None, numbers, None, mark)
         seq += 1
         count = layout.count
         # Packing, then copying, costs less than packing in place and a view of it for the crc.
-        record = layout.pack(
-            layout.size_field, seq | VALUES_MARK, layout.id_fields, step, time_ns() // 1_000_000, *numbers
-        )
+        if mark:
+            record = layout.pack_marked(
+                size, seq | MARKED_VALUES, layout.id_fields, step, time_ns() // 1_000_000, mark, *numbers
+            )
+        else:
+            record = layout.pack(
+                layout.size_field, seq | VALUES_MARK, layout.id_fields, step, time_ns() // 1_000_000, *numbers
+            )
         layout.last = record
         self._u8[at + 4:stop] = record
         self._u32[at >> 2] = crc32(record, self._seed) or 1
@@ -75,18 +82,19 @@ class Journal(Placed):
 
     def put_slowly(
         self, layout: Layout, step: int, weight: Optional[float], numbers: Iterable[float],
-        time: Optional[int] = None,
+        time: Optional[int] = None, mark: int = 0,
     ) -> bool:
         """As put, with a weight, the `time` of the call (ms since the epoch), or packed numbers."""
         values = numbers if isinstance(numbers, memoryview) else struct.pack("<%dd" % layout.count, *numbers)
         weighted = b"" if weight is None else _DOUBLE.pack(weight)
-        size = layout.size + len(weighted)
+        marked = _DOUBLE.pack(mark) if mark else b""
+        size = layout.size + len(weighted) + len(marked)
         head = REST.pack(layout.id, layout.count, step, now_ms() if time is None else time)
-        rest = b"".join((head, weighted, values))
+        rest = b"".join((head, weighted, marked, values))
         layout.last = SIZE_AND_MARK.pack(size, self._cursor[0] + 1) + rest
         if not self._make_room(size, False):
             return False
-        flags = 0 if weight is None else FLAG_WEIGHT
+        flags = (0 if weight is None else FLAG_WEIGHT) | (FLAG_MARK if mark else 0)
         return self._append(Kind.values | flags << 8, size, rest, layout.count)
 
     def promise(self, points: int) -> None:

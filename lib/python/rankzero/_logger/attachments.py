@@ -249,7 +249,7 @@ class Attachments:
                 state._step = next_step(spans, state._step)
             else:
                 take(spans, number)
-                state._step = number
+                state._step = state._named_step = number
             named = {"name": name, "step": state._step, **_labelled(label)}
             return all(recorder.payload(Kind.counts, {**named, what: one}) for one in parts)
 

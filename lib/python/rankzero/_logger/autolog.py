@@ -264,7 +264,7 @@ class Auto:
         with recorder.lock:
             try:
                 run._exclusive = True
-                before = run._step
+                before, named = run._step, run._named_step
                 if values:
                     if before != self._script_step:
                         self._script_step, self._follows_script = before, self._last <= before + 1
@@ -279,7 +279,7 @@ class Auto:
                 while self._arriving and (is_last or _has_arrived(self._arriving[0][1])):
                     step, values = self._arriving.popleft()
                     run._log(values, step=step)
-                run._step = before
+                run._step, run._named_step = before, named
             finally:
                 run._exclusive = False
 

@@ -1,8 +1,9 @@
 """Calls of log() whose values a device is still computing. Their records are written when the values arrive.
 
 The script's pending calls have the same step and no metric in common. A call with another step, or with one
-of their metrics, is written after them, so each metric keeps the order of its calls. The journal's header has
-the number of pending points, which count as lost if the process is killed.
+of their metrics, is written after them, so each metric keeps the order of its calls. Marked calls keep their
+order too, because the aggregator matches them by it. The journal's header has the number of pending points,
+which count as lost if the process is killed.
 """
 from time import monotonic, sleep
 from typing import Any, Dict, List, Optional, Sequence, Set, Tuple
@@ -22,13 +23,16 @@ CALLS_MAX = 256
 class Call:
     """One call of log(), as it will be written."""
 
-    __slots__ = ("begun", "names", "numbers", "step", "time", "weight")
+    __slots__ = ("begun", "mark", "names", "numbers", "step", "time", "weight")
 
-    def __init__(self, names: List[str], numbers: List[Any], step: int, weight: Optional[float]) -> None:
+    def __init__(
+        self, names: List[str], numbers: List[Any], step: int, weight: Optional[float], mark: int = 0
+    ) -> None:
         self.names = names
         self.numbers = numbers
         self.step = step
         self.weight = weight
+        self.mark = mark
         self.time = now_ms()
         self.begun: Dict[int, int] = {}
         """Points in the journal before each of its records, so that none is repeated after a signal."""
@@ -68,6 +72,10 @@ class PendingValues:
         """Whether a call with one of these metrics would wait for the pending ones."""
         return not self._names.isdisjoint(names)
 
+    def first_mark(self) -> int:
+        """The mark of the oldest pending call that has one, or 0."""
+        return next((call.mark for call in self.calls if call.mark), 0)
+
     def make_way(self, names: Sequence[str], step: int) -> None:
         """Writes the pending calls, unless the new call has the same step and may overtake them."""
         for call in self.calls:
@@ -94,7 +102,7 @@ class PendingValues:
                 self._read(call, until)
                 if call.numbers:
                     shape = self._shapes.of(tuple(call.names))
-                    self.write(shape, call.numbers, call.step, call.weight, call)
+                    self.write(shape, call.numbers, call.step, call.weight, call.mark, call)
             except Exception as error:
                 if is_foreign(error):
                     raise
@@ -116,7 +124,7 @@ class PendingValues:
             self._recorder.submit("summary", None, write)
 
     def write(
-        self, shape: Shape, numbers: Sequence[float], step: int, weight: Optional[float],
+        self, shape: Shape, numbers: Sequence[float], step: int, weight: Optional[float], mark: int = 0,
         call: Optional[Call] = None,
     ) -> None:
         """Writes one record per layout. `call` is given if the values were pending."""
@@ -130,11 +138,11 @@ class PendingValues:
                 if journal.logged != call.begun.setdefault(at, journal.logged):
                     at += layout.count
                     continue
-                done = journal.put_slowly(layout, step, weight, part, call.time)
+                done = journal.put_slowly(layout, step, weight, part, call.time, mark)
             elif weight is None and type(part) is list:
-                done = journal.put(layout, step, part)
+                done = journal.put(layout, step, part, mark)
             else:
-                done = journal.put_slowly(layout, step, weight, part)
+                done = journal.put_slowly(layout, step, weight, part, None, mark)
             at += layout.count
             if not done:
                 journal.drop(layout)

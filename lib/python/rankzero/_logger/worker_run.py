@@ -34,6 +34,7 @@ from .._base.device import Arriving
 from .._base.format import Kind
 from .._base.limits import EXIT_POLL_MS, ID_WAIT_MS, STEP_MAX
 from .._base.scalars import begin_all, cpu_floats
+from .._base.ticks import current as tick
 from .._base.values import columns_of, is_name, number_of, step_of
 from .._journal import forks
 from .._journal.forks import unforked
@@ -48,10 +49,11 @@ from .arguments import LOG_TAKES, forgiving, sort_out
 from .attachments import Attachments
 from .ended_runs import wait_until_readable
 from .lifecycle import Lifecycle, RunFacts
+from .marks import COUNTED, NO_STEP, PINNED, PLACEMENTS, CountedStep, mark_values
 from .pending_values import Call, PendingValues
 from .recorder import Recorder, sets_busy
 from .shapes import WIDE_NAMES, Shape, Shapes
-from .step_facts import CountedStep, StepFacts
+from .step_facts import StepFacts
 from .steps import next_step, take
 from .stopping import StopFlag
 from .summary import BESTS, Summary
@@ -61,6 +63,8 @@ AUTOMATIC = frozenset(
     "torch/" + name for name in ("step_ms", "data_ms", "lr", "grad_norm", "gpu_memory_gb", "loss")
 )
 """The metrics of autolog.py. lib/state/rewinds/axes.ts has the same list."""
+
+_STEPS = (int, CountedStep)
 
 Method = TypeVar("Method", bound=Callable[..., Any])
 
@@ -120,6 +124,7 @@ class WorkerRun(Run, RunState):
         self._shapes = shapes = Shapes(self._add_layout)
         self._known = shapes.single
         self._recorder = recorder = Recorder(self, journal, facts.rank)
+        self._has_peers = facts.world_size > 1 and facts.open.get("source") != "child"
         self._pending = PendingValues(recorder, shapes)
         self._stop = StopFlag(recorder)
         self._step_facts = StepFacts(recorder)
@@ -171,17 +176,24 @@ class WorkerRun(Run, RunState):
                 # The fast path: a dict with known names and scalars on the CPU, and a plain step or none.
                 if type(values) is dict and weight is None and not more and not odd:
                     shape = self._known.get(tuple(values)) if len(values) < WIDE_NAMES else None
-                    if shape is not None and (step is None or (type(step) is int and 0 <= step <= STEP_MAX)):
+                    if shape is not None and (step is None or type(step) in _STEPS and 0 <= step <= STEP_MAX):
                         numbers = cpu_floats(list(values.values()))
                         if numbers is not None:
+                            mark, is_named = 0, type(step) is int
                             if step is None:
                                 step = next_step(shape.spans, self._step)
                             else:
                                 take(shape.spans, step)
+                            if is_named:
+                                self._named_step = step
+                            elif self._has_peers:
+                                self._marked_step = step
+                                mark = PINNED if step == self._named_step else COUNTED
+                                mark += PLACEMENTS * tick[0]
                             self._step = step
                             if shape.best is not None:
                                 self._shapes.bests.take(shape.best, numbers, step)
-                            if not self._journal.put(shape.layout, step, numbers):
+                            if not self._journal.put(shape.layout, step, numbers, mark):
                                 self._journal.drop(shape.layout)
                             return None
                 self._log_any(values, more, step, weight, odd)
@@ -220,7 +232,8 @@ class WorkerRun(Run, RunState):
             if number is None:
                 return recorder.refuse_each("step", list(zip(*columns)), step)
             self._step = number
-            step = step if type(step) is CountedStep else number
+            if type(step) is not CountedStep:
+                step = self._named_step = number
         if weight is not None:
             weight = self._weight_of(weight)
         if known is not None:
@@ -272,8 +285,7 @@ class WorkerRun(Run, RunState):
     ) -> None:
         if not self._exclusive:
             self._settle(step is not None)
-        if type(step) is not int and self.world_size > 1:
-            self._step_facts.note_counted(shape.layouts)
+        is_named = type(step) is int
         if step is None:
             fresh = [span for span in shape.spans if span.last < span.first] if self._is_continued else []
             self._step = step = next_step(shape.spans, self._step)
@@ -282,15 +294,17 @@ class WorkerRun(Run, RunState):
         else:
             step = int(step)
             take(shape.spans, step)
+        mark = 0 if is_named else mark_values(self, step)
         if self._known is not self._shapes.single:
             if not self._exclusive:
                 self._pending.make_way(names, step)
+                waits = waits or bool(mark and self._pending.first_mark())
             elif not self._pending.may_overtake(names):
                 waits = True
         if waits:
-            self._pending.hold(Call(list(names), list(numbers), step, weight))
+            self._pending.hold(Call(list(names), list(numbers), step, weight, mark))
         else:
-            self._pending.write(shape, numbers, step, weight)
+            self._pending.write(shape, numbers, step, weight, mark)
 
     def _add_layout(self, layout: Layout) -> None:
         self._layouts.append(layout)
@@ -356,7 +370,7 @@ class WorkerRun(Run, RunState):
         self._recorder.submit("resume", step, write)
 
     def _go_back(self, step: int, globs: Sequence[str]) -> None:
-        self._step = step
+        self._step, self._named_step, self._marked_step = step, NO_STEP, NO_STEP
         self._shapes.steps.rewind(step, globs)
         counted = [what + glob for what in ("histogram", "confusion") for glob in globs]
         self._attachments.steps.rewind(step, counted)
@@ -424,6 +438,7 @@ class WorkerRun(Run, RunState):
             if is_own:
                 self._shapes.bests.rewind_to(state)
                 self._unplaced = self._states.resolve(state)
+                self._named_step = self._marked_step = NO_STEP
                 # Looking up a step in the ledger takes a process, so it waits until a call needs it.
                 if self._omits_steps or self._unplaced.step is not None:
                     self._place()
@@ -513,7 +528,7 @@ class WorkerRun(Run, RunState):
     def _move_to(self, step: int) -> None:
         with self._recorder.lock:
             # The steps that earlier launches have used are not free, although no span covers them.
-            self._step = max(step, self._first_step) if self._is_continued else step
+            self._step = self._named_step = max(step, self._first_step) if self._is_continued else step
 
     @_fork_aware
     def _reserve(self, names: Sequence[str], step: Optional[int]) -> None:
@@ -522,6 +537,8 @@ class WorkerRun(Run, RunState):
             if admitted:
                 self._settle(step is not None)
             self._step = self._shapes.steps.reserve(admitted, step, self._step, self._is_continued)
+            if step is not None:
+                self._named_step = step
             return True
 
         # submit() keeps the C writer, which takes no lock, away from spans that are being split.

@@ -10,7 +10,7 @@ from bisect import bisect_left
 from typing import Callable, Iterable, List, Optional, Set, Tuple
 
 from ..._base.limits import STEP_MAX
-from ..._logger.step_facts import CountedStep
+from ..._logger.marks import CountedStep
 from ..repeats import LatestValue
 from .events import Event
 
@@ -68,7 +68,6 @@ class Series:
         self._highest = 0
         """Of the steps that were given."""
         self._note = note
-        self._is_counted = False
         self.latest = LatestValue()
 
     def place(self, step: int, value: float) -> Optional[int]:
@@ -80,8 +79,7 @@ class Series:
             step = self._numbered = self._numbered + 1
             if step > 0:
                 self._note({"how": "numbered", "step": step})
-                step = step if self._is_counted else CountedStep(step)
-                self._is_counted = True
+            step = CountedStep(step)
         elif step >= self._highest:
             self._highest = step
             if step < self._numbered:

@@ -13,7 +13,6 @@ from mlflow.entities import Metric
 
 from ..._base.limits import STEP_MAX
 from ..._logger.child import ChildRun
-from ..._logger.step_facts import CountedStep
 from ..._logger.worker_run import WorkerRun
 from ...types import Run
 from ..shims import say_once
@@ -95,12 +94,12 @@ class Writer:
                 continue
             if series.latest.replace(step, float(metric.value)):
                 self.host.run._note_repeated(name)
-            if values and (step != current or name in values):
+            # The aggregator may move a call at a counted step, and a value with its own step must stay.
+            is_mixed = self.host.run.world_size > 1 and type(step) is not type(current)
+            if values and (step != current or name in values or is_mixed):
                 self.host.run.log(values, step=current)
                 values = {}
-            if not values or isinstance(step, CountedStep):
-                current = step
-            values[name] = metric.value
+            values[name], current = metric.value, step
         if values:
             self.host.run.log(values, step=current)
 

@@ -156,12 +156,13 @@ class Log:
     def _scalar(self, source: Source, value: Any, step: Any) -> None:
         run, series = self._find(source)
         step = _whole(step)
-        before = run._step if isinstance(run, WorkerRun) and OTHER_AXIS in source[-1] else None
+        is_other = OTHER_AXIS in source[-1]
+        before = (run._step, run._named_step) if isinstance(run, WorkerRun) and is_other else None
         _observe(run, series, source[1:], step)
         run.log({series.name: value}, step=step)
         self._note(run, series, step, value)
         if isinstance(run, WorkerRun) and before is not None:
-            run._step = before
+            run._step, run._named_step = before
 
     def _note(self, run: Run, series: Series, step: Optional[int], value: Any) -> None:
         taken = _stored_step(run, step)

@@ -5,11 +5,11 @@ written at once, at the step of its row, where a later value of a metric replace
 is the same, and an uncommitted row survives SIGKILL.
 """
 
-from typing import Any, Callable, Dict, Mapping, Optional, Set, Tuple
+from typing import Any, Callable, Dict, Mapping, Optional, Tuple
 
 from ..._base.limits import STEP_MAX
 from ..._base.values import DEPTH_MAX, number_of, step_of
-from ..._logger.step_facts import CountedStep
+from ..._logger.marks import CountedStep
 from ...types import Run as OurRun
 from ..shims import say_once
 from .metrics import Definitions
@@ -42,8 +42,6 @@ class History:
         self._has_peers = run.world_size > 1
         self._last_steps: Dict[str, int] = {}
         """The last step of each metric, among the values that wandb would keep."""
-        self._counted: Set[str] = set()
-        """The metrics that have had a `CountedStep`."""
 
     def log(self, data: Mapping[str, Any], step: Any = None, commit: Optional[bool] = None) -> None:
         """As `wandb.log()`, but it warns where wandb raises.
@@ -73,10 +71,7 @@ class History:
             self._run._counts_rows = step is None
             if is_commit:
                 self.step = at + 1
-            marked = at
-            if step is None and self._has_peers and not self._counted.issuperset(data):
-                self._counted.update(data)
-                marked = CountedStep(at)
+            marked = CountedStep(at) if step is None and self._has_peers else at
             if is_plain:
                 self._run.log(data, step=marked)
             else:
