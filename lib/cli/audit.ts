@@ -32,12 +32,13 @@ Points per rank and attempt: logged = admitted + lost + pending
   pending     not yet received by the aggregator
   duplicates  stored in the ledger more than once
   refused     invalid values that log() did not accept; not included in logged
+  unmatched   admitted from calls without a step that match no call of a lower rank; counted as rejected
 
 Points per backend: admitted = delivered + superseded + thinned + rejected + pending
   delivered   part of a row that the backend accepted
   superseded  replaced by a later value before delivery
   thinned     skipped by the backend's downsampling rule
-  rejected    permanently rejected
+  rejected    permanently rejected, or part of no row
   pending     not yet accepted by the backend
   resent      sent again because the outcome of a request was unknown
 
@@ -99,6 +100,9 @@ function auditText(books: Audit & { fault?: string; remedy?: string }): string {
       : [`${rankLabel(name, rank)}, attempt ${attempt}: ${plural(underway, 'lost point')} `
         + `${underway === 1 ? 'was' : 'were'} still being copied from a device `
         + 'when the process was killed\n']),
+    ...books.ranks.flatMap(({ role: name, rank, attempt, unmatched }) => unmatched === undefined ? []
+      : [`${rankLabel(name, rank)}, attempt ${attempt}: ${plural(unmatched, 'unmatched point')}, `
+        + 'in no row and counted as rejected\n']),
     '\n',
     table([...role.head, ...RANK_COLUMNS], ranks),
     '\n',

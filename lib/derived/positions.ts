@@ -9,10 +9,11 @@ import { openDerived, type Derived, type SectionKey } from './manifest.ts'
 /** Written for almost every step, so an index of them would save nothing. */
 export const FREQUENT_NOTES = ['seal', 'outbox'] as const
 
-/** Notes of one kind, batches that have a payload of one kind, or all batches of node agents. */
+/** Notes of one kind, batches with a payload of one kind or with unmatched calls, or those of node agents. */
 export type Topic =
   | `note:${Exclude<keyof Notes, (typeof FREQUENT_NOTES)[number]>}`
   | `payload:${Kind}`
+  | 'unmatched'
   | 'agent'
 
 export const payloadTopic = (kind: Kind): Topic => `payload:${kind}`

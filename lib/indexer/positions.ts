@@ -68,6 +68,7 @@ function topicsOf(entry: Entry, batch: Batch | null, { roster }: State): Topic[]
     return FREQUENT_NOTES.some((kind) => kind === entry.kind) ? [] : [`note:${entry.kind}` as Topic]
   }
   const topics = batch?.payloads.map(({ kind }) => payloadTopic(kind)) ?? []
+  if (batch !== null && batch.unmatched.length > 0) topics.push('unmatched')
   if (roster.get(entry.instance)?.unpack().origin.role === 'agent') topics.push('agent')
   return topics
 }

@@ -150,12 +150,12 @@ function closed(order: Order, rows: number, entries: number): Order {
   return { ...order, steps: order.steps.subarray(0, rows), starts: order.starts.subarray(0, rows + 1) }
 }
 
-/** The entries of one step. */
+/** The entries of one step that may count. */
 export function sourcesAt({ records, starts, of, at }: Order, row: number): (Source & { entry: number })[] {
   const sources = []
   for (let entry = starts[row]!; entry < starts[row + 1]!; entry++) {
-    const { member, seqs } = records[of[entry]!]!
-    sources.push({ member, seq: seqs[at[entry]!]!, entry })
+    const { member, seqs, isUnmatched } = records[of[entry]!]!
+    if (isUnmatched !== true) sources.push({ member, seq: seqs[at[entry]!]!, entry })
   }
   return sources
 }
@@ -217,10 +217,10 @@ export function supersededIn({ records, steps, starts, of }: Order, counted: Uin
     let seat: Rank | null = null
     let isHeld = false
     for (let i = starts[row + 1]! - 1; i >= starts[row]!; i--) {
-      const { member } = records[of[i]!]!
+      const { member, isUnmatched } = records[of[i]!]!
       if (member.seat !== seat) isHeld = false
       seat = member.seat
-      if (!isAccepted(member)) continue
+      if (!isAccepted(member) || isUnmatched === true) continue
       if (counted?.[i] === 0) marks[i] = member.launch === null ? 0 : 1
       else if (isHeld) marks[i] = 1
       else isHeld = true

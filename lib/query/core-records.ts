@@ -30,6 +30,8 @@ export interface Records {
   /** Place of the life among all lives, by rank and start. */
   life: number
   shape: Shape
+  /** Of calls that belong to no row. Only readers of points collect them. */
+  isUnmatched?: boolean
   n: number
   steps: Float64Array
   seqs: Float64Array
@@ -67,6 +69,7 @@ export class Collector {
   /** Wanted columns of each shape. */
   readonly wanted = new Map<Shape, boolean[]>()
   private readonly byLife = new Map<Shape, Map<Member, Records>>()
+  private readonly unmatchedByLife = new Map<Shape, Map<Member, Records>>()
   private readonly lives: Int32Array
   private scratch = new Float64Array(0)
   /** Of all records, with their unused room. */
@@ -109,6 +112,15 @@ export class Collector {
     }
   }
 
+  /** The same for the records of unmatched calls. */
+  takeUnmatched(member: Member, batch: BatchOutline, first: number): void {
+    for (const group of batch.unmatched) {
+      const shape = shapeOf(member, batch, group)
+      if (shape === null || !this.wanted.has(shape)) continue
+      this.add(this.recordsOf(member, shape, group.count, true), group, first)
+    }
+  }
+
   /** Records of a wanted shape from a segment. */
   takeSpan(span: SpanRecords): void {
     if (span.member.archive !== null) this.limitArchives(span, span.member.archive)
@@ -148,7 +160,8 @@ export class Collector {
 
   /** Of all lives that logged a family, by rank and start. */
   of(family: Family): Records[] {
-    return family.shapes.flatMap((shape) => [...this.byLife.get(shape)?.values() ?? []])
+    return [this.byLife, this.unmatchedByLife]
+      .flatMap((byShape) => family.shapes.flatMap((shape) => [...byShape.get(shape)?.values() ?? []]))
       .filter(({ n }) => n > 0).sort((a, b) => a.life - b.life)
   }
 
@@ -168,13 +181,14 @@ export class Collector {
       && this.ranges === null
   }
 
-  private recordsOf(member: Member, shape: Shape, count: number): Records {
-    let lives = this.byLife.get(shape)
-    if (lives === undefined) this.byLife.set(shape, lives = new Map<Member, Records>())
+  private recordsOf(member: Member, shape: Shape, count: number, isUnmatched = false): Records {
+    const byShape = isUnmatched ? this.unmatchedByLife : this.byLife
+    let lives = byShape.get(shape)
+    if (lives === undefined) byShape.set(shape, lives = new Map<Member, Records>())
     let records = lives.get(member)
     if (records !== undefined) return records
     // Asking an archived process would unpack it.
-    const total = member.archive === null ? member.unpack().records.get(shape) ?? 0 : 0
+    const total = member.archive === null && !isUnmatched ? member.unpack().records.get(shape) ?? 0 : 0
     const guess = Math.min(Math.max(Math.min(total, FIRST_SIZE), count), Math.ceil(this.to - this.from))
     const size = Math.ceil(Math.min(this.share * total, Math.max(1, this.to - this.from)))
       || Math.max(1, guess)
@@ -182,6 +196,7 @@ export class Collector {
     records = {
       member, life: this.lives[member.index]!, shape, n: 0, steps: column(), seqs: column(), times: column(),
       weights: null, columns: this.wanted.get(shape)!.map((isWanted) => isWanted ? column() : null),
+      isUnmatched,
     }
     lives.set(member, records)
     this.bytes += bytesOf(records)
@@ -274,6 +289,7 @@ export class Collector {
 
   * all(): Iterable<Records> {
     for (const lives of this.byLife.values()) yield* lives.values()
+    for (const lives of this.unmatchedByLife.values()) yield* lives.values()
   }
 }
 

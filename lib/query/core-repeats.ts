@@ -54,12 +54,14 @@ function* combinations(
 ): Generator<{ entries: number[]; result: Part }> {
   const modes = records.map(({ member }) => merges.modesOf(member, metric))
   const seqOf = (entry: number): number => records[of[entry]!]!.seqs[at[entry]!]!
+  const isMatched = (entry: number): boolean => records[of[entry]!]!.isUnmatched !== true
   for (let row = 0; row < steps.length; row++) {
     for (let from = starts[row]!, to = from + 1; from < starts[row + 1]!; from = to++) {
       const { member } = records[of[from]!]!
       while (to < starts[row + 1]! && records[of[to]!]!.member === member) to++
       if (to - from === 1) continue
-      const all = Array.from({ length: to - from }, (_, i) => from + i)
+      const all = Array.from({ length: to - from }, (_, i) => from + i).filter(isMatched)
+      if (all.length < 2) continue
       const parts: Part[] = []
       for (const entry of all) {
         const [{ shape, columns, weights }, place, seq] = [records[of[entry]!]!, at[entry]!, seqOf(entry)]

@@ -156,10 +156,11 @@ export class Points extends Builder<typeof POINT> {
     const { cells } = this
     const { records, steps, of, at } = order
     const columns = columnsOf(records, metric)
-    const origins = records.map(({ member }) => ({
+    const origins = records.map(({ member, isUnmatched }) => ({
       rank: member.unpack().origin.rank, instance: this.place('instance', member.instance),
       attempt: attemptOf(member),
-      rejected: this.place('rejected', member.state === 'rank-conflict' ? 'rank-conflict' : null),
+      rejected: this.place('rejected', isUnmatched === true ? 'unmatched'
+        : member.state === 'rank-conflict' ? 'rank-conflict' : null),
       node: this.place('node', member.unpack().origin.role === 'agent' ? member.unpack().origin.node : null),
     }))
     const name = this.place('metric', metric.name)

@@ -23,7 +23,7 @@ import { TailIndex } from './core-tail-index.ts'
 import { windowsOf } from './core-windows.ts'
 import { damagesOf } from './status/damages.ts'
 import { Collector, RECORD_BYTES, VALUE_BYTES } from './core-records.ts'
-import { collect, outlined, type Known } from './reading.ts'
+import { collect, collectUnmatched, outlined, type Known } from './reading.ts'
 import { restoreReadState } from './restore.ts'
 
 export interface ReadOptions {
@@ -41,6 +41,8 @@ export interface ReadOptions {
   by?: string
   /** Of points that `merge=` combines, the last holds the result and the others are superseded. */
   merged?: boolean
+  /** Also reads the records of calls that belong to no row. */
+  withUnmatchedCalls?: boolean
   /** Memory for records, bytes. */
   bytesMax?: number
   /** Rows of one table at most. */
@@ -172,6 +174,7 @@ export function* selections(
         const collector = new Collector(wanted, history.members, { from, to, ...limits })
         const reading = collect(ledger, history, collector)
         while (reading.next().done !== true);
+        if (options.withUnmatchedCalls === true) collectUnmatched(ledger, history, collector)
         from = collector.upTo = Math.min(collector.upTo, window.upTo)
         for (const metric of wanted) yield { metric, collector }
       }
@@ -207,7 +210,8 @@ export function* portions(
   if (wanted.length > 0) yield { wanted, bytes }
 }
 
-const countOf = ({ totals }: History, shape: Shape): number => totals.get(shape) ?? 0
+const countOf = ({ totals }: History, shape: Shape): number =>
+  (totals.get(shape) ?? 0) + (shape.unmatchedRecords ?? 0)
 
 /** Points of all wanted metrics: there are no more rows than that. */
 export function entriesOf(history: History, options: ReadOptions): number {

@@ -8,6 +8,7 @@ import { dirname } from 'node:path'
 import { filesInBucket } from '../derived/bucket-files.ts'
 import { isBundle } from '../derived/bundles.ts'
 import { openDerived } from '../derived/index.ts'
+import { entriesWith } from '../derived/positions.ts'
 import { readSegment, segmentsIn } from '../derived/segment-reader.ts'
 import { SEGMENTS, type SegmentExtent } from '../derived/segment-schema.ts'
 import { sourceOfRun } from '../ledger/source.ts'
@@ -75,6 +76,19 @@ export function* collect(
     return
   }
   yield* replay(ledger, from, { members, pos: within.last }, collector)
+}
+
+/** Adds the records of unmatched calls, which no segment has. It reads nothing unless some are wanted. */
+export function collectUnmatched(ledger: Ledger, { members, pos }: Known, collector: Collector): void {
+  if (![...collector.wanted.keys()].some(({ unmatchedRecords }) => unmatchedRecords !== undefined)) return
+  for (const entry of entriesWith(ledger, ['unmatched'])) {
+    if (entry.pos > pos) return
+    if (entry.type === 'note') continue
+    const member = members.get(entry.instance)
+    const batch = outlined(entry.data)
+    if (member === undefined || member.seat === null || batch === null) continue
+    collector.takeUnmatched(member, batch, members.resent.get(entry.pos) ?? 0)
+  }
 }
 
 const mayHaveSteps = ({ steps, systemSteps }: SegmentExtent, collector: Collector): boolean =>

@@ -35,3 +35,7 @@ export const tickOf = (mark: number): number => Math.floor(mark / PLACEMENTS)
 /** The mark of a counts or asset record; 0 if it has none, or a malformed one. */
 export const markIn = ({ call }: Record<string, unknown>): number =>
   typeof call === 'number' && Number.isSafeInteger(call) && call > 0 ? call : 0
+
+/** Whether the aggregator found no row for the call of a counts or asset record. */
+export const isUnmatched = (body: Record<string, unknown>): boolean =>
+  placementOf(markIn(body)) === Placement.unmatched

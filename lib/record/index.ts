@@ -5,6 +5,7 @@
  * Invariants: seq counts the records of one instance from 1 without gaps; a value is an IEEE double.
  * It does not encode bytes (journal, wire) and does not decide anything (aggregator).
  */
+import { isUnmatched } from './call-mark.ts'
 import type { StopEvent } from './stop.ts'
 
 import type { Follows } from './run-state.ts'
@@ -153,8 +154,9 @@ export interface Bodies {
 /** What adds up over ranks beside metrics. */
 export type CountsType = 'histogram' | 'confusion'
 
-/** Null: a body that no logger of ours writes; what is in `[type]` is still to be looked at. */
+/** Null: of an unmatched call, or a body that no logger of ours writes. `[type]` is not checked. */
 export function countsOf(body: Record<string, unknown>): CountsOf | null {
+  if (isUnmatched(body)) return null
   const { name, step } = body
   const type = 'histogram' in body ? 'histogram' : 'confusion' in body ? 'confusion' : null
   return type !== null && typeof name === 'string' && Number.isSafeInteger(step) && (step as number) >= 0

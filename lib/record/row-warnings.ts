@@ -1,5 +1,5 @@
 /** The warnings about rows that mix batches or hide values (docs/reference/rows.md#warnings). Pure. */
-import { plural } from '../base/core-count.ts'
+import { count, plural } from '../base/core-count.ts'
 import { printable } from '../base/printable.ts'
 import { commandLine } from './command-line.ts'
 import { rolePrefix } from './role-names.ts'
@@ -25,6 +25,18 @@ export function metricList(names: readonly string[], total: number): string {
 export function rowWarningText(warning: RowWarning, run: string): string {
   const points = commandLine(['rankzero', 'export', '--points', run])
   return printable(`${rolePrefix(warning.role)}${describe(warning)}. Every value is in: ${points}`)
+}
+
+/** What the unmatched calls of a run have logged, or null if there are none. */
+export function unmatchedText(points: number, counts: number, run: string): string | null {
+  if (points + counts === 0) return null
+  const matrices = counts === 1 ? 'histogram or confusion matrix' : 'histograms or confusion matrices'
+  const parts = [points > 0 && plural(points, 'point'), counts > 0 && `${count(counts)} ${matrices}`]
+  const command = commandLine(['rankzero', 'export', '--points', run])
+  return printable(
+    `${parts.filter(Boolean).join(' and ')} in no row, from calls without a step that match no call of a ` +
+      `lower rank${points > 0 ? `. To list the points, run: ${command}` : ''}`,
+  )
 }
 
 function describe(warning: RowWarning): string {

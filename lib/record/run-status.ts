@@ -118,6 +118,8 @@ export interface RunStatus {
    * it; absent when there are none.
    */
   counts?: CountsOf[]
+  /** Histograms and confusion matrices of unmatched calls, which are not merged. Absent if none. */
+  unmatchedCounts?: number
   /** What made it; absent where nobody has found out, or was not to. */
   provenance?: Provenance
   /** The newest starts of each role's ranks; absent while no role was started twice. */
@@ -487,8 +489,10 @@ export interface BooksStatus {
   open: number
   /** Admitted and replaced by a later value of the same rank and step. */
   superseded: number
-  /** Admitted and out of the rows, since another life held the rank. */
+  /** Admitted and out of the rows, since another life held the rank or the call is unmatched. */
   rejected: number
+  /** Of those rejected: of calls without a step that match no call of a lower rank. Absent if none. */
+  unmatched?: number
   /** Values that are no points. */
   refused: number
 }

@@ -17,13 +17,14 @@ import { Archives } from './membership/archive.ts'
 import { isOtherTraining } from './membership/restarts.ts'
 import { Artifacts } from './metadata/artifacts.ts'
 import { keepBest, withBest } from './rows/best.ts'
+import { admit } from './accounting/admission.ts'
 import { booksOf } from './accounting/books.ts'
 import { applyNote, newStanding, type Standing } from './accounting/delivered.ts'
 import { EventLog } from './metadata/event-log.ts'
 import { Findings } from './metadata/findings.ts'
 import { Health, type HealthFacts } from './membership/health.ts'
 import { isAccepted, isInherited, Members, renewCurrent, revive } from './membership/members.ts'
-import { Merge, pointsFrom, shapedGroups } from './rows/merge.ts'
+import { Merge, shapedGroups } from './rows/merge.ts'
 import { familiesOf } from './metric-ranges.ts'
 import { Metrics } from './metrics.ts'
 import { isOver, type Family, type Member } from './model.ts'
@@ -447,16 +448,8 @@ export class State {
     if (details.ended?.estimated === true) revive(member)
     const from = details.acked + 1
     const batch = decoded ?? this.read(entry)
-    if (entry.firstSeq > from) details.holes.push([from, entry.firstSeq - 1])
-    details.acked = Math.max(details.acked, entry.lastSeq)
-    if (batch === null) {
-      details.holes.push([Math.max(from, entry.firstSeq), entry.lastSeq])
-      return
-    }
-    let points = 0
-    for (const group of batch.groups) points += pointsFrom(group, from)
-    details.duplicates += batch.points - points
-    details.admitted += points
+    const points = admit(member, entry, batch)
+    if (batch === null) return
     this.payloads(member, batch, from)
     noteLast(member, batch)
     if (member.launch !== null) member.launch.span = null

@@ -82,6 +82,8 @@ export interface Shape {
   launches: Map<Launch, Presence>
   /** The sum of `Member.records`. */
   records: number
+  /** The same for unmatched calls, which are not among `records`. Absent if there are none. */
+  unmatchedRecords?: number
 }
 
 /** One instance logging one shape. */
@@ -225,6 +227,8 @@ export interface Details {
   delivered: number
   superseded: number
   rejected: number
+  /** Of those rejected: of calls that the aggregator found no row for. Absent if there are none. */
+  unmatched?: number
   holes: [number, number][]
 }
 

@@ -248,6 +248,8 @@ export interface InstanceBooks {
   underway: number
   pending: number
   refused: number
+  /** Of those admitted: of calls that the aggregator found no row for. Absent if there are none. */
+  unmatched?: number
   /** Points that the counters of the owner prove and that neither the ledger nor a skip accounts for. */
   missing: number
   /** Ranges of seq that are in no batch and no skip below `acked`. */
@@ -278,8 +280,8 @@ export interface Point {
   superseded?: true
   /** Of `sys/` points. */
   node?: string
-  /** Out of the rows: its instance held a rank at the same time as an earlier one. */
-  rejected?: 'rank-conflict'
+  /** Why it is in no row: an earlier process held its rank, or its call matched none of a lower rank. */
+  rejected?: 'rank-conflict' | 'unmatched'
 }
 
 export interface Audit {

@@ -52,7 +52,7 @@ Point columns:
   metric, step, rank, value, weight, instance, attempt, role
   time              milliseconds since the Unix epoch
   superseded        whether a later value replaced the point
-  rejected          why the point is not part of any row
+  rejected          why the point is not part of any row: rank-conflict or unmatched
   node              the node of a sys/ point
 
 With --with-x:

@@ -1,7 +1,7 @@
 import { brief, count, plural } from '../../base/terminal.ts'
 import { failureLine, signalText } from '../../record/failure-text.ts'
 import { overwrittenText, replacementText } from '../../record/replacements.ts'
-import { rowWarningText } from '../../record/row-warnings.ts'
+import { rowWarningText, unmatchedText } from '../../record/row-warnings.ts'
 import { omissionText } from '../../record/omissions.ts'
 import { refusalAdvice } from '../../record/refusal-text.ts'
 import type {
@@ -140,6 +140,7 @@ function troubleFields(status: ShownStatus): Field[] {
       one.kind === 'step-drift' ? 'steps' : 'replaced',
       style('yellow', rowWarningText(one, status.bucket ? status.run : status.dir)),
     ]),
+    ...unmatchedFields(status),
     ...(status.damages ?? []).map((what): Field => ['damaged', style('red', what)]),
     ...[elsewhere(status.members, status.dir) ?? []].flat().map((text): Field => ['elsewhere', text]),
     ...(status.fault === null ? [] : [['fault', style('red', status.fault)] satisfies Field]),
@@ -149,6 +150,11 @@ function troubleFields(status: ShownStatus): Field[] {
       : [['parquet', `incomplete; to build the files, run: rankzero sync ${status.dir}`] satisfies Field]),
     ...(status.remedy === undefined ? [] : [['to do', status.remedy] satisfies Field]),
   ]
+}
+
+function unmatchedFields({ books, unmatchedCounts = 0, bucket, run, dir }: ShownStatus): Field[] {
+  const text = unmatchedText(books?.unmatched ?? 0, unmatchedCounts, bucket ? run : dir)
+  return text === null ? [] : [['unmatched', text]]
 }
 
 /** A pool can lose thousands of workers, so tolerated failures are cut short. */

@@ -38,7 +38,7 @@ export class Profile {
     const { records, steps, of, at } = order
     const columns = columnsOf(records, metric)
     const wanted = records.map(({ member }) => rank === null || member.unpack().origin.rank === rank)
-    const accepted = records.map(({ member }) => isAccepted(member))
+    const accepted = records.map(({ member, isUnmatched }) => isAccepted(member) && isUnmatched !== true)
     for (let entry = 0; entry < rows.length; entry++) {
       const one = of[entry]!
       if (!wanted[one]!) continue

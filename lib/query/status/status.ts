@@ -176,7 +176,8 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
 
 function historyFields(
   state: State,
-): Pick<RunStatus, 'gaps' | 'rewound' | 'replacements' | 'overwritten' | 'rowWarnings'> {
+): Pick<RunStatus, 'gaps' | 'rewound' | 'replacements' | 'overwritten' | 'rowWarnings' | 'unmatchedCounts'> {
+  const { unmatchedCounts } = state.runMetadata
   const gaps = gapsOf(state)
   const rewound = [...state.timeline.inForce.values()].flat()
     .reduce((sum, { resolved }) => sum + (resolved?.cut.points ?? 0), 0)
@@ -185,6 +186,7 @@ function historyFields(
     ...gaps.length > 0 && { gaps }, ...rewound > 0 && { rewound },
     ...replacements.length > 0 && { replacements },
     ...state.overwrites?.found && { overwritten: state.overwrites.found },
+    ...unmatchedCounts !== undefined && { unmatchedCounts },
     ...state.rowWarnings && { rowWarnings: state.rowWarnings.list() },
   }
 }

@@ -6,7 +6,7 @@ import { Collector } from '../core-records.ts'
 import { chooseSteps, orderAt, Profile } from '../charts/core-samples.ts'
 import { selections, type History, type ReadOptions } from '../history.ts'
 import { EXPORT_BYTES_MAX, PLANS_KEPT } from '../limits.ts'
-import { collect } from '../reading.ts'
+import { collect, collectUnmatched } from '../reading.ts'
 
 export interface TableOptions extends ReadOptions {
   /** At most this many steps per metric and role. */
@@ -63,12 +63,13 @@ function* readAgain(
   history: History,
   metric: Metric,
   only: ReadonlySet<number>,
-  { bytesMax = EXPORT_BYTES_MAX }: ReadOptions,
+  { bytesMax = EXPORT_BYTES_MAX, withUnmatchedCalls }: ReadOptions,
 ): Generator<Order> {
   for (let from = 0; from < Infinity;) {
     const collector = new Collector([metric], history.members, { only, from, bytesMax })
     const reading = collect(ledger, history, collector)
     while (reading.next().done !== true);
+    if (withUnmatchedCalls === true) collectUnmatched(ledger, history, collector)
     yield orderOf(collector.of(metric.family))
     from = collector.upTo
   }

@@ -85,7 +85,7 @@ function* pointTablesOf(
   ledger: Ledger, history: History, options: TableOptions & { rank?: number | null },
 ): Generator<Table> {
   const { rank = null } = options
-  const plans = plansOf<PointPlan>(ledger, history, options, {
+  const plans = plansOf<PointPlan>(ledger, history, { ...options, withUnmatchedCalls: true }, {
     shared: (order, { family }) => pointPlanOf(order, countedIn(order, family, history.timeline)),
     own: (shared, metric) => options.merged === true
       ? { ...shared, order: withMerged(shared.order, metric, history) }

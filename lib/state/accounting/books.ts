@@ -22,7 +22,7 @@ export function booksOf(member: Member, open: number, aside: boolean): InstanceB
     state, admitted, duplicates,
     underway: details.ended?.underway ?? 0, ...isInherited(member) && { inherited: true as const },
     ...logging(member, aside), refused: Math.max(refused, details.ended?.refused ?? 0),
-    holes: holesOf(member),
+    holes: holesOf(member), ...details.unmatched !== undefined && { unmatched: details.unmatched },
     local: { delivered, superseded, rejected, pending: open + held },
   }
 }
@@ -92,14 +92,16 @@ const OF_LOCAL = ['superseded', 'rejected'] as const
 /** `earlier`: further totals to add. */
 export function totalOf(books: Iterable<InstanceBooks>, earlier: readonly BooksStatus[] = []): BooksStatus {
   const total = { ...NO_BOOKS }
+  let unmatched = earlier.reduce((sum, one) => sum + (one.unmatched ?? 0), 0)
   for (const book of books) {
     for (const name of WHOLE) total[name] += book[name]
     for (const name of OF_LOCAL) total[name] += book.local[name]
     total.merged += book.local.delivered
     total.open += book.local.pending
+    unmatched += book.unmatched ?? 0
   }
-  for (const name of Object.keys(total) as (keyof BooksStatus)[]) {
+  for (const name of Object.keys(total) as Exclude<keyof BooksStatus, 'unmatched'>[]) {
     for (const one of earlier) total[name] += one[name]
   }
-  return total
+  return unmatched > 0 ? { ...total, unmatched } : total
 }

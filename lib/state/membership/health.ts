@@ -74,6 +74,10 @@ export class Health {
       if (count > 0 && seqs[0]! >= first) pace.logged(shape, count)
       this.scan(member, shape.metrics, group)
     }
+    for (const group of batch.unmatched) {
+      const shape = shapeOf(member, batch, group)
+      if (shape !== null) this.scan(member, shape.metrics, group)
+    }
   }
 
   view(facts: HealthFacts): HealthStatus {

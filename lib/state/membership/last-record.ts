@@ -1,4 +1,5 @@
 /** What a process has stored: the step and the times of its latest records, and their number. Pure. */
+import { valueAt } from '../../base/assert.ts'
 import { KIND_VALUES_ELSEWHERE } from '../../record/index.ts'
 import type { Members } from './members.ts'
 import type { Member } from '../model.ts'
@@ -13,6 +14,10 @@ export function noteLast(member: Member, batch: Batch): void {
     last = seqs[count - 1]!
     member.edit().lastStep = steps[count - 1]!
     member.lastTime = Math.max(member.lastTime ?? -Infinity, times[count - 1]!)
+  }
+  for (const { count, times } of batch.unmatched) {
+    noteLogged(member, valueAt(times, 0), valueAt(times, count - 1))
+    member.lastTime = Math.max(member.lastTime ?? -Infinity, valueAt(times, count - 1))
   }
   for (const { kind, time } of batch.payloads) {
     member.lastTime = Math.max(member.lastTime ?? -Infinity, time)
@@ -33,6 +38,10 @@ export function noteStored({ resent }: Members, member: Member, pos: number, bat
     if (shape === undefined) continue
     records.set(shape, (records.get(shape) ?? 0) + count)
     shape.records += count
+  }
+  for (const { layout, count } of batch.unmatched) {
+    const shape = layouts.get(layout)?.shape
+    if (shape !== undefined) shape.unmatchedRecords = (shape.unmatchedRecords ?? 0) + count
   }
 }
 

@@ -10,6 +10,8 @@
 import { TAGS_MAX } from '../../artifact/limits.ts'
 import { groupBy } from '../group-by.ts'
 import { ASSETS_SHOWN_MAX, COUNTS_SHOWN_MAX } from '../limits.ts'
+import { isUnmatched } from '../../record/call-mark.ts'
+import type { Confusion } from '../../record/confusion.ts'
 import {
   countsOf, identityOf, isOfStep, Kind, UNLOGGED_MAX, type Asset, type CountsOf,
 } from '../../record/index.ts'
@@ -78,6 +80,8 @@ export class RunMetadata {
   private readonly assets = new Set<string>()
   /** Absent unless the Comet drop-in has logged an asset. */
   declare private restored?: RestoredAssets
+  /** Histograms and confusion matrices of unmatched calls. Absent until there is one. */
+  declare unmatchedCounts?: number
   /** By identity, each with the record that logged it last. */
   private readonly newest = new Map<string, Source & { asset: AssetStatus }>()
   private readonly counts = new Map<string, CountsOf>()
@@ -93,6 +97,7 @@ export class RunMetadata {
     if (kind === Kind.facts && origin.role === 'agent') return this.provenance.take(body['provenance'])
     if (rank === null) return
     if (kind === Kind.asset) this.asset(member, seq, body)
+    else if (kind === Kind.counts && isUnmatched(body)) this.countUnmatched(body)
     else if (kind === Kind.counts) this.count(this.named(countsOf(body), rank))
     else if (kind === Kind.facts) {
       const { tags, others, unlogged } = body
@@ -154,6 +159,12 @@ export class RunMetadata {
     const known = this.counts.get(key)
     if (known !== undefined) known.step = Math.max(known.step, counts.step)
     else if (this.counts.size < COUNTS_SHOWN_MAX) this.counts.set(key, counts)
+  }
+
+  /** A large matrix has several records, and counts once. */
+  private countUnmatched({ confusion }: Record<string, unknown>): void {
+    const { part } = (confusion ?? {}) as Partial<Confusion>
+    if ((part?.[0] ?? 0) === 0) this.unmatchedCounts = (this.unmatchedCounts ?? 0) + 1
   }
 
   private asset(member: Member, seq: number, body: Record<string, unknown>): void {
