@@ -49,6 +49,14 @@ function describe(warning: RowWarning): string {
       'batches. Pass a step= that all ranks share'
     )
   }
+  if (warning.kind === 'unequal-calls') {
+    const { ranks, calls } = warning
+    return (
+      `rank ${ranks[0]} logged ${metrics} without a step in ${plural(calls[0], 'call')}, and rank ` +
+      `${ranks[1]} in ${count(calls[1])}. The ranks have no common clock, so their calls were matched in ` +
+      'order, and rows may mix batches. Pass a step= that all ranks share'
+    )
+  }
   if (warning.kind === 'repeated-step') {
     return (
       `the script logged several values at one step in ${metrics}, and the run's rows have only the ` +

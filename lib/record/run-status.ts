@@ -536,7 +536,7 @@ export interface Overwritten {
   metrics?: string[]
 }
 
-/** Where two ranks that log a metric without a step first disagree. */
+/** Where two ranks that log a metric without a step first disagree. Only earlier releases stored it. */
 export interface StepDifference {
   step: number
   /** The first has a value at `step`, and the second has skipped it. */
@@ -545,6 +545,8 @@ export interface StepDifference {
 
 export type RowProblem =
   | ({ kind: 'step-drift' } & StepDifference)
+  /** Two ranks without a common clock have made these numbers of calls without a step. */
+  | { kind: 'unequal-calls'; ranks: [number, number]; calls: [number, number] }
   | { kind: 'repeated-step' | 'concurrent-children' }
 
 export type RowWarning = RowProblem & {

@@ -78,7 +78,5 @@ export const NONFINITE_METRICS_MAX = 32
 export const ARCHIVE_SIZES = { keptLaunches: 2, keptProcesses: 1024, least: 256 }
 /** Failures that stay listed of an archived launch. Causes come before their consequences. */
 export const ARCHIVED_FAILURES_MAX = 3
-/** Ranks must agree on the steps of a metric that is this frequent, relative to their most frequent call. */
-export const STEP_DRIFT_SHARE = 0.9
 /** Values that wait to reach Comet after another one of their step. Each takes about 1 KB. */
 export const OPEN_REPEATS_MAX = 50_000

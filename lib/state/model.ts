@@ -172,8 +172,6 @@ export interface Layout {
   shape: Shape
   /** Seq of the first definition seen; batches that end before it cannot be named. */
   from: number
-  /** The process chooses its steps itself (rows/step-drift.ts). Otherwise absent, as in earlier snapshots. */
-  isCounted?: true
 }
 
 export interface Held {

@@ -1,124 +1,41 @@
 /** Which jobs get a warning about their rows, and when. */
-import { setTimeout } from 'node:timers/promises'
-import { describe, expect, it, vi } from 'vitest'
-import { REPLACEMENT_NOTICE_AFTER_MS, ROW_CHECK_INTERVAL_MS } from '../../lib/aggregator/limits.ts'
+import { describe, expect, it } from 'vitest'
+import { REPLACEMENT_NOTICE_AFTER_MS } from '../../lib/aggregator/limits.ts'
 import { rowWarningNotices } from '../../lib/aggregator/status/row-checks.ts'
-import { Kind, type Origin } from '../../lib/record/index.ts'
-import { metricList } from '../../lib/record/row-warnings.ts'
-import { StepDriftFinder } from '../../lib/state/rows/step-drift.ts'
-import { StepSet } from '../../lib/state/steps.ts'
+import { Kind } from '../../lib/record/index.ts'
+import { metricList, rowWarningText } from '../../lib/record/row-warnings.ts'
+import type { RowReport } from '../../lib/state/types.ts'
 import { EAGER, replayed, shown } from '../state/archive-kit.ts'
 import type { Desk } from '../state/desk.ts'
 import { deliver, launchOf, newDesk, Trainer } from '../state/resume-desk.ts'
-import { finalWarnings, rowChecksOf } from './row-checks-kit.ts'
+import { finalWarnings } from './row-checks-kit.ts'
 
-/** `a,b@0-3` logs a and b at the steps 0 to 3, which the process has counted unless `!` follows. */
-function play(trainer: Trainer, calls: string): Trainer {
-  for (const call of calls.split(' ')) {
-    const [, names = '', from, to = from, isGiven] = /^(.+)@(\d+)(?:-(\d+))?(!)?$/.exec(call) ?? []
-    if (call === 'lost') trainer.say(Kind.lost, { points: { loss: 1 }, cause: 'full' })
-    if (names === '') continue
-    trainer.train(Number(from), Number(to), () => Object.fromEntries(names.split(',').map((one) => [one, 1])))
-    const countedLayout = trainer.layouts.findIndex((one) => one.join() === names)
-    if (isGiven === undefined) trainer.say(Kind.facts, { countedLayout })
-  }
-  return trainer
-}
+describe('a stored warning about steps', () => {
+  const about = { role: 'default', metrics: ['loss'], member: 1 }
+  const deskWith = (...reports: RowReport[]): Desk =>
+    deliver(newDesk(), launchOf(2, 1000)).note('row-reports', reports)
 
-function launch(job: string, startedAt = 1000, more: Partial<Origin> = {}): Trainer[] {
-  const ranks = job.split(' & ')
-  return ranks.map((calls, rank) => play(new Trainer(rank, ranks.length, startedAt, more), calls))
-}
-
-describe('steps', () => {
-  it.each([
-    ['loss@0-2 acc@3 loss@4-6 & loss@0-5', 3, [1, 0]],
-    ['loss@0-5 & loss@0-5 & loss@1-6', 0, [0, 2]],
-    ['other@0-5 & loss@0-5 & loss@0-3 loss@5', 4, [1, 2]],
-    ['loss,lr@0-3 loss,lr@5-8 & loss@0-7', 4, [1, 0]],
-    ['loss@0 loss@2 loss@4 loss@6 loss@9 & loss@0 loss@2 loss@4 loss@6 loss@8', 8, [1, 0]],
-    ['loss@0 loss,lr@1 loss@2 loss,lr@3 loss@4 loss@6 & loss@0-5', 5, [1, 0]],
-  ])('differ in %s from step %d', async (job, step, ranks) => {
-    expect(await finalWarnings(deliver(newDesk(), launch(job)))).toEqual([
-      { kind: 'step-drift', role: 'default', metrics: ['loss'], metricCount: 1, step, ranks },
+  it('of an earlier release still prints', async () => {
+    const warnings = await finalWarnings(deskWith({ ...about, kind: 'step-drift', step: 3, ranks: [1, 0] }))
+    expect(warnings.map((one) => rowWarningText(one, 'R'))).toEqual([
+      expect.stringMatching(/'loss' .* rank 1 has a value at step 3, which rank 0 has skipped/),
     ])
   })
 
-  it.each([
-    ['equal ranks', 'loss@0-2 acc@3 loss@4-6 & loss@0-2 acc@3 loss@4-6'],
-    ['a rank that ends early', 'loss@0-9 & loss@0-3'],
-    ['a final test', 'loss@0-9 test@10-40 & loss@0-9'],
-    ['given steps', 'loss@0-3! & loss@4-7!'],
-    ['steps that only one rank counts', 'loss@0-3 & loss@4-7!'],
-    ['pipeline stages', 'first@0-3 first@5 & last@0-9'],
-    ['rare values', 'loss@0-9 reward@3 reward@8 & loss@0-9 reward@5 reward@6'],
-    ['optional keys', 'loss,reward@0-18 loss@19 loss,reward@20 & loss@0 loss,reward@1-20'],
-    ['equal steps in other calls', 'loss@0 loss,lr@1 loss@2 loss,lr@3 loss@4-5 & loss@0-5'],
-    ['lost records', 'loss@0-9 & loss@0-2 lost loss@4-9'],
-  ])('are accepted with %s', async (_, job) => {
-    expect(await finalWarnings(deliver(newDesk(), launch(job)))).toEqual([])
-  })
-
-  it('are compared only among the fixed ranks of one launch and role', async () => {
-    const desk = deliver(newDesk(), [
-      ...launch('loss@0-3 & loss@0-3'),
-      ...launch('loss@1-4 & loss@1-4', 1000, { jobRole: 'eval' }),
-      ...launch('reward@0-3', 1000, { pool: true }),
-      ...launch('reward@1-4', 1000, { pool: true }),
+  it('gives unequal numbers of calls with their own metrics, and only at the end of the job', () => {
+    const { state } = deskWith(
+      { ...about, kind: 'unequal-calls', metrics: ['other'], ranks: [0, 1], calls: [1, 2] },
+      { ...about, kind: 'unequal-calls', ranks: [0, 1], calls: [1001, 1000] },
+    )
+    const part = rowWarningNotices(state, 'R')
+    const linesAt = (updatedAt: number, endedAt: number | null): string[] => {
+      part.statusWritten!({ ...shown(state), updatedAt, endedAt })
+      return part.notices!.map(({ line }) => line)
+    }
+    for (const at of [0, 2 * REPLACEMENT_NOTICE_AFTER_MS]) expect(linesAt(at, null)).toEqual([])
+    expect(linesAt(2 * REPLACEMENT_NOTICE_AFTER_MS, 1)).toEqual([
+      expect.stringMatching(/^rank 0 logged 'loss' without a step in 1,001 calls, and rank 1 in 1,000.* step=/),
     ])
-    desk.now += 60_000
-    expect(await finalWarnings(deliver(desk, launch('loss@5-8 & loss@5-8', desk.now)))).toEqual([])
-  })
-
-  async function tickFor(desk: Desk, checks: ReturnType<typeof rowChecksOf>, ms: number): Promise<void> {
-    for (const until = desk.now + ms; desk.now < until;) {
-      desk.now += 1000
-      checks.tick(false)
-      // The committer's own timer fires first.
-      await setTimeout(1)
-    }
-  }
-
-  it('are reported once while the job runs, unless the metric proves to be rare', async () => {
-    for (const [later, kinds] of [
-      ['reward@9', ['step-drift']],
-      ['loss@9-99!', undefined],
-    ] as const) {
-      const desk = newDesk()
-      const checks = rowChecksOf(desk)
-      const ranks = launch('reward@0 reward@2 & reward@1-2')
-      for (const one of ranks) desk.join(one)
-      for (const one of ranks) desk.take(one)
-      await tickFor(desk, checks, REPLACEMENT_NOTICE_AFTER_MS)
-      expect(shown(desk.state).rowWarnings).toBeUndefined()
-      for (const one of ranks) desk.take(play(one, later))
-      await tickFor(desk, checks, ROW_CHECK_INTERVAL_MS)
-      expect(shown(desk.state).rowWarnings?.map(({ kind }) => kind)).toEqual(kinds)
-      const entries = desk.ledger.list.length
-      await tickFor(desk, checks, 3 * REPLACEMENT_NOTICE_AFTER_MS)
-      await rowChecksOf(desk.restart()).finish()
-      expect(desk.ledger.list).toHaveLength(entries)
-    }
-  })
-
-  it('take work in proportion to the ranks, and none for steps that were compared before', () => {
-    const lookups = (size: number): number[] => {
-      const ranks = launchOf(size, 1000)
-      for (const [rank, one] of ranks.entries()) {
-        for (let at = 0; at < 50; at += 5) play(one, `loss,memory${rank}@${at}-${at + 3}`)
-      }
-      const { state } = deliver(newDesk(), ranks)
-      const finder = new StepDriftFinder()
-      return [0, 1].map(() => {
-        const spy = vi.spyOn(StepSet.prototype, 'runFrom')
-        expect(finder.find(state.roster.recent)).toBeNull()
-        const calls = spy.mock.calls.length
-        spy.mockRestore()
-        return calls / (size - 1)
-      })
-    }
-    expect(lookups(64)).toEqual(lookups(2))
-    expect(lookups(2)[1]).toBe(2)
   })
 })
 

@@ -4,7 +4,6 @@ import { contestedFamilies, findChildOverwrites } from '../../query/child-overwr
 import { rowWarningText } from '../../record/row-warnings.ts'
 import type { State } from '../../state/index.ts'
 import type { Family, Member, Metric } from '../../state/model.ts'
-import { StepDriftFinder } from '../../state/rows/step-drift.ts'
 import type { RowReport } from '../../state/types.ts'
 import { REPLACEMENT_NOTICE_AFTER_MS, ROW_CHECK_INTERVAL_MS } from '../limits.ts'
 import type { Part } from '../part.ts'
@@ -18,9 +17,7 @@ export class RowChecks implements Part {
   readonly #options: TaskOptions
   readonly #firstMember: number
   readonly #task: LedgerTask
-  readonly #drifts = new StepDriftFinder()
   #checkedAt: number
-  #driftSince: number | null = null
   /** How many records each contested family had when its values were last read. */
   readonly #readRecords = new Map<Family, number>()
   /** What the task has yet to store, and to read. */
@@ -59,17 +56,7 @@ export class RowChecks implements Part {
     const { state, clock } = this.#options
     const members = state.roster.recent.filter(({ index }) => index >= this.#firstMember)
     this.#checkedAt = clock()
-    this.#checkSteps(members, isFinal)
     this.#checkChildren(members, isFinal)
-  }
-
-  /** A difference must last, because the first values of a metric do not show how rare it is. */
-  #checkSteps(members: readonly Member[], isFinal: boolean): void {
-    const known = [...this.#reports, ...(this.#options.state.rowWarnings?.list(this.#firstMember) ?? [])]
-    const drift = known.some(({ kind }) => kind === 'step-drift') ? null : this.#drifts.find(members)
-    this.#driftSince = drift === null ? null : (this.#driftSince ?? this.#checkedAt)
-    const hasLasted = this.#checkedAt - (this.#driftSince ?? Infinity) >= REPLACEMENT_NOTICE_AFTER_MS
-    if (drift !== null && (isFinal || hasLasted)) this.#reports = [drift]
   }
 
   /** Values that were equal so far are read again when their number has doubled, and at the end. */
@@ -100,7 +87,7 @@ export class RowChecks implements Part {
 
 /**
  * One line for each warning of the present job. A list of metrics waits for more names, and is repeated at
- * the end if it has grown since.
+ * the end if it has grown since. Unequal numbers of calls are printed only at the end.
  *
  * @param run The ID or directory by which `rankzero export` finds the run.
  */
@@ -117,7 +104,7 @@ export function rowWarningNotices(state: State, run: string): Part {
         const key = `${warning.kind}:${warning.role}:${firstMember}`
         const since = seenAt.get(key) ?? updatedAt
         seenAt.set(key, since)
-        const isComplete = warning.kind === 'step-drift' || updatedAt - since >= REPLACEMENT_NOTICE_AFTER_MS
+        const isComplete = warning.kind !== 'unequal-calls' && updatedAt - since >= REPLACEMENT_NOTICE_AFTER_MS
         if (endedAt === null && (!isComplete || notices.has(key))) continue
         notices.set(key, { id: `${key}:${warning.metricCount}`, line: rowWarningText(warning, run) })
       }

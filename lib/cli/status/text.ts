@@ -137,7 +137,7 @@ function troubleFields(status: ShownStatus): Field[] {
     ...(status.replacements ?? []).map((one): Field =>
       ['replaced', style('yellow', replacementText(one, status.bucket ? status.run : status.dir))]),
     ...(status.rowWarnings ?? []).map((one): Field => [
-      one.kind === 'step-drift' ? 'steps' : 'replaced',
+      'ranks' in one ? 'steps' : 'replaced',
       style('yellow', rowWarningText(one, status.bucket ? status.run : status.dir)),
     ]),
     ...unmatchedFields(status),

@@ -17,10 +17,11 @@ export class RowWarnings {
         this.all.push({ latest: report, metrics: new Set(report.metrics) })
         continue
       }
-      // A difference of steps holds only for the metrics that it was found in.
-      if (report.kind === 'step-drift') known.metrics.clear()
+      // Ranks, steps and counts hold only for the metrics that they were found in.
+      const isSpecific = 'ranks' in report
+      if (isSpecific) known.metrics.clear()
       for (const name of report.metrics) known.metrics.add(name)
-      if (report.member > known.latest.member) known.latest = report
+      if (isSpecific || report.member > known.latest.member) known.latest = report
     }
   }
 
@@ -49,10 +50,8 @@ export function takeStepFacts(
   metrics: Metrics,
   member: Member,
   seq: number,
-  { countedLayout: id, repeatedMetric: name }: Record<string, unknown>,
+  { repeatedMetric: name }: Record<string, unknown>,
 ): RowReport[] {
-  const layout = typeof id === 'number' ? member.layouts.get(id) : undefined
-  if (layout !== undefined) member.layouts.set(Number(id), { ...layout, isCounted: true })
   if (typeof name !== 'string' || member.rank === null) return []
   const role = member.rank.role.name
   const metric = metrics.get(name, role)
