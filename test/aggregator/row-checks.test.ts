@@ -34,7 +34,9 @@ describe('a stored warning about steps', () => {
     }
     for (const at of [0, 2 * REPLACEMENT_NOTICE_AFTER_MS]) expect(linesAt(at, null)).toEqual([])
     expect(linesAt(2 * REPLACEMENT_NOTICE_AFTER_MS, 1)).toEqual([
-      expect.stringMatching(/^rank 0 logged 'loss' without a step in 1,001 calls, and rank 1 in 1,000.* step=/),
+      expect.stringMatching(
+        /^rank 0 logged 'loss' without a step in 1,001 calls, and rank 1 in 1,000.* step=/,
+      ),
     ])
   })
 })

@@ -4,7 +4,7 @@ import { BatchBuilder } from '../../lib/wire/index.ts'
 export type LoggedRecord =
   | {
     seq: number; kind: typeof Kind.values; layout: number; step: number; weight: number; time: number
-    values: number[]
+    values: number[]; mark?: number
   }
   | { seq: number; kind: Exclude<Kind, typeof Kind.values>; time: number; body: object }
 
@@ -38,13 +38,15 @@ export class Sender {
     return this.records.length
   }
 
-  log(values: Record<string, number>, step: number, o: { weight?: number; time?: number } = {}): this {
+  log(
+    values: Record<string, number>, step: number, o: { weight?: number; time?: number; mark?: number } = {},
+  ): this {
     const names = Object.keys(values)
     const time = o.time ?? this.origin.startedAt
     const layout = this.layout(names, time)
     this.records.push({
       seq: this.seq + 1, kind: Kind.values, layout, step, weight: o.weight ?? NaN, time,
-      values: Object.values(values),
+      values: Object.values(values), ...o.mark !== undefined && { mark: o.mark },
     })
     this.logged += names.length
     return this
@@ -60,8 +62,8 @@ export class Sender {
     const builder = new BatchBuilder(this.instance)
     for (const record of this.records.slice(first - 1, last)) {
       if (record.kind === Kind.values) {
-        const { seq, layout, step, weight, time, values } = record
-        builder.values(seq, layout, step, weight, time, Float64Array.from(values), 0, values.length)
+        const { seq, layout, step, weight, time, values, mark } = record
+        builder.values(seq, layout, step, weight, time, Float64Array.from(values), 0, values.length, mark)
       } else {
         builder.payload(record.seq, record.kind, record.time, encoder.encode(JSON.stringify(record.body)))
       }

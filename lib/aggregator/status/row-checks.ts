@@ -104,7 +104,8 @@ export function rowWarningNotices(state: State, run: string): Part {
         const key = `${warning.kind}:${warning.role}:${firstMember}`
         const since = seenAt.get(key) ?? updatedAt
         seenAt.set(key, since)
-        const isComplete = warning.kind !== 'unequal-calls' && updatedAt - since >= REPLACEMENT_NOTICE_AFTER_MS
+        const isComplete =
+          warning.kind !== 'unequal-calls' && updatedAt - since >= REPLACEMENT_NOTICE_AFTER_MS
         if (endedAt === null && (!isComplete || notices.has(key))) continue
         notices.set(key, { id: `${key}:${warning.metricCount}`, line: rowWarningText(warning, run) })
       }

@@ -37,7 +37,7 @@ export function addToTotals(all: SplitTotals, instance: string, body: EntryBody,
   else if (batch !== null) addBatch(all, totals, batch)
 }
 
-function addBatch(all: SplitTotals, totals: InstanceTotals, { payloads, groups }: Batch): void {
+function addBatch(all: SplitTotals, totals: InstanceTotals, { payloads, groups, unmatched }: Batch): void {
   for (const { kind, body } of payloads) {
     if (kind === Kind.lost) add(totals.lost, jsonOf(body)['points'])
     else if (kind === Kind.refused) add(totals.refused, jsonOf(body)['values'])
@@ -46,7 +46,7 @@ function addBatch(all: SplitTotals, totals: InstanceTotals, { payloads, groups }
       if (typeof id === 'number' && Array.isArray(names)) define(all, totals, id, names.map(String))
     }
   }
-  for (const { layout, count, width } of groups) {
+  for (const { layout, count, width } of [...groups, ...unmatched]) {
     const known = totals.layouts.get(layout)
     if (known === undefined) add(totals.others, { '': count * width })
     else known.records += count

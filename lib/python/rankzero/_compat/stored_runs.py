@@ -154,11 +154,16 @@ class StoredRun:
     def times(self, metrics: Dict[str, Json], steps: Steps = None) -> Dict[str, Series]:
         """When some `metrics()` were logged, in Unix milliseconds. A step occurs once per rank."""
         found = {name: Series([], []) for name in metrics}
-        for name, table, part in self._parts("points", metrics, steps, "time", "superseded"):
+        known: Optional[Table] = None
+        rejected: List[Any] = []
+        for name, table, part in self._parts("points", metrics, steps, "time", "superseded", "rejected"):
+            if table is not known:
+                known, rejected = table, table["rejected"]
             superseded = table.buffer("superseded")[part].tolist()
+            excluded = [*map(any, zip(superseded, rejected[part]))] if any(rejected[part]) else superseded
             for into, column in zip(found[name], ("step", "time")):
                 whole = map(int, table.buffer(column)[part].tolist())
-                into.extend(compress(whole, map(not_, superseded)) if any(superseded) else whole)
+                into.extend(compress(whole, map(not_, excluded)) if any(excluded) else whole)
         return found
 
     def _parts(
