@@ -37,7 +37,7 @@ describe('what was built is what is read', () => {
   it('with the records that belong to no row apart from the others', () => {
     fc.assert(fc.property(instanceArb, recordsArb, (instance, records) => {
       const batch = decodeBatch(build(instance, records))
-      const apart = records.filter((one) => 'mark' in one && placementOf(one.mark) === Placement.unmatched)
+      const apart = records.filter((one) => 'mark' in one && placementOf(one.mark ?? 0) === Placement.unmatched)
       expect(recordsOf({ ...batch, groups: [], payloads: [] })).toStrictEqual(apart)
     }), { numRuns: rounds(200) })
   })
@@ -212,5 +212,6 @@ function expectBounded(blob: Uint8Array): void {
   expect(records.map((r) => r.seq)).toEqual(records.map((_, i) => batch.firstSeq + i))
   expect(records.length).toBeLessThanOrEqual(BATCH_RECORDS_MAX)
   expect(batch.points).toBeLessThanOrEqual(BATCH_POINTS_MAX)
-  expect(batch.points).toBe(batch.groups.reduce((sum, g) => sum + g.count * g.width, 0))
+  const groups = [...batch.groups, ...batch.unmatched]
+  expect(batch.points).toBe(groups.reduce((sum, g) => sum + g.count * g.width, 0))
 }
