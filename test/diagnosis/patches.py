@@ -20,6 +20,7 @@ def start():
             import_module(module)
     package = "_rankzero_probe" if "_rankzero_probe" in sys.modules else "rankzero"
     probe = sys.modules[package + "._diagnosis.start"]
+    import_module(package + "._diagnosis.clock").clock.start(2, is_from_run=True)
     probe._hooks._wrap_cuda()  # There is no GPU to initialize.
     return run, probe.current()
 

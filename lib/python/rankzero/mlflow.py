@@ -67,7 +67,7 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
             if host is None or not is_part:
                 # MLflow may end a run several times and go on with it, so only the next one ends it for good.
                 current.end()
-                with opening_for("drop-in"):
+                with opening_for("drop-in", is_lazy=True):
                     host = self._start(experiment_id, name, given.get(NOTE_TAG))
             key, prefix = host.id, ""
             if is_part or host.is_parents:
@@ -203,7 +203,7 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
             return record
         # Another rank may have sent the ID of a run that has just begun, before this node's directory has it.
         if RUN_ID.fullmatch(host_of(run_id)):
-            with lock(), opening_for("id"):
+            with lock(), opening_for("id", is_lazy=True):
                 if (self._open_host() or self._start("0", "")).id == host_of(run_id):
                     return record
         raise not_found("Run '%s'" % run_id)
@@ -245,7 +245,7 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
         host, prefix = self._open_host(), ""
         if host is None:
             is_unused = start.current() is None
-            with opening_for("id"):
+            with opening_for("id", is_lazy=True):
                 host = self._start(info["experiment_id"], info["run_name"])
             if is_unused and not host.is_parents and host.id != host_of(run_id):
                 record.write("continued", run=host.id)

@@ -64,6 +64,7 @@ def report_failure(error: Exception) -> bool:
 
 def _watch(torch: Any) -> None:
     try:
+        load_start().start_clock()
         load_start().watch(torch)
     except Exception as error:
         from .._base.interrupts import raise_if_foreign  # Lazy, for a fast start-up.

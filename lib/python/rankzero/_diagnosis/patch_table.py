@@ -9,7 +9,7 @@ from typing import Dict, List, Tuple
 
 OLDEST, NEWEST = "2.5", "2.15"
 TABLE = """
-optimizer | torch | Hook. Ends a step, for the probe and for the automatic metrics.
+optimizer | torch | Hook. Ends a step, for the probe, the automatic metrics and the clock (clock.py).
   2.5 2.15 | torch.optim.optimizer: | register_optimizer_step_post_hook(hook)
 loader | data | Times and reads batches, for the probe and for torch/data_ms.
   2.5 2.15 | torch.utils.data:dataloader._BaseDataLoaderIter | __next__(self)
@@ -41,13 +41,19 @@ operator | timing | Times the waits of DTensor and of compiled graphs, by replac
       2.15 | torch.distributed._functional_collectives:torch.ops._c10d_functional | wait_tensors
 ddp_init | timing | Times the first broadcast, and finds models whose wrapper never runs.
   2.5 2.15 | torch.nn.parallel:DistributedDataParallel | __init__(self,module)
-ddp | timing | Counts forward passes, and times the broadcast of buffers.
+ddp | timing | Counts forward passes, also for the clock, and times the broadcast of buffers.
   2.5 2.15 | torch.nn.parallel:DistributedDataParallel | _pre_forward(self)
 reducer | timing | Hooks, also on autograd's nodes. They time the waits of DDP's reducer.
   2.5 2.15 | torch:_C._ImperativeEngine | queue_callback
       2.15 | torch.distributed:ProcessGroup | register_pre_hook
 fsdp | timing | Counts the forward passes of FSDP2, and finds its unsharded parameters.
       2.15 | torch.distributed.fsdp:_fully_shard._fsdp_param_group.FSDPParamGroup | wait_for_unshard(self)
+fsdp_backward | clock | Counts the synchronized backward passes of FSDP1.
+  2.5 2.15 | torch.distributed.fsdp._runtime_utils: | _post_backward_final_callback(state,module)
+join | clock | Lets ranks with unequal numbers of batches agree on the tick again.
+  2.5 2.15 | torch.distributed.algorithms.join:Join | __exit__(self,type,value,traceback)
+accumulated | clock | Hook. Counts the synchronized backward passes of DDP and FSDP2.
+  2.5 2.15 | torch:Tensor | register_post_accumulate_grad_hook(self,hook)
 gradient | gradients | Hook. Counts backward passes, and sums one local gradient per optimizer.
   2.5 2.15 | torch:Tensor | register_hook(self,hook)
 autograd | gradients | Removes our hooks before compiled autograd would trace them.

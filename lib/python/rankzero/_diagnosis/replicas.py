@@ -9,12 +9,10 @@ from typing import Any, Dict, List, Optional, Sequence
 from weakref import WeakKeyDictionary
 from zlib import crc32
 
+from .clock import has_equal_gradients
 from .limits import REPLICA_EVERY_S_MIN, REPLICA_EVERY_STEPS, REPLICA_TENSORS
 from .probe import Probe
 from .tensors import Numbers, Readings, checksum, is_plain, trainable
-
-EQUAL_HOOKS = ("default_hooks", "powerSGD_hook")
-"""Modules of the DDP communication hooks that give all ranks the same gradient."""
 
 
 class _Schedule:
@@ -111,10 +109,9 @@ def is_whole(torch: Any, parameter: Any) -> bool:
 
 def _keeps_replicas_equal(model: Any) -> bool:
     """False for local SGD, by `no_sync()` or by a hook, and for `join()`, where ranks step unevenly."""
-    modules = [getattr(hook, "__module__", "").rpartition(".")[2] for hook, _ in model._comm_hooks]
     return bool(
         model.require_backward_grad_sync
         and model.require_forward_param_sync
         and not model._join_config.enable
-        and all(module in EQUAL_HOOKS for module in modules)
+        and has_equal_gradients(model)
     )

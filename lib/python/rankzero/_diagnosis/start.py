@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Callable, Mapping, Optional, Tuple
 from .._base.interrupts import raise_if_foreign, suppress_own
 from .._base.messages import say_line
 from .._base.process import shm_dir
-from . import format, identity
+from . import boot, format, identity
 from .boot import MARK, read_mark, report_failure, signature
 from .children import watch_children
 from .files import read_counters, remove_directory
@@ -116,7 +116,18 @@ def watch(torch: Any) -> None:
         _probe.disable("torch", error)
 
 
+def start_clock(group: Optional[Tuple[int, int]] = None) -> None:
+    """Under `rankzero run`, every rank counts from its first step, whenever it opens a run."""
+    if boot.report is not None:
+        world_size = identity.from_environment(group)[0]["worldSize"]
+        if world_size > 1:
+            from .clock import clock  # Processes without PyTorch start without it.
+
+            clock.start(world_size, is_from_run=False)
+
+
 def _on_group(group: Optional[Tuple[int, int]]) -> None:
+    start_clock(group)
     # The child of a training rank may have a group of its own, as that of an asynchronous checkpoint has.
     if _probe is None and _ancestor_trains():
         return

@@ -42,7 +42,7 @@ def start(torch: Any, run_class: Any) -> "Auto":
         patcher.hide(run_class._log)
         run_class._log._torchdynamo_disable = True
         _auto = Auto(torch, loop.compiled_step)
-        if os.environ.get("RANKZERO_AUTO_LOG", "").strip().lower() not in ("no", "0", "false", "off"):
+        if diagnosis.logs_automatically(os.environ):
             _auto.install(loop, patcher)
     _auto.compiled_step.was_seen = False
     return _auto

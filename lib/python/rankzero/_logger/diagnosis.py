@@ -5,10 +5,12 @@ from importlib import import_module
 from typing import Any, Mapping
 from weakref import ref
 
+from .._base import ticks
 from .._base.format import Kind
 from .._base.interrupts import raise_if_foreign, suppress_own
 from .._base.messages import say_line
 from .._diagnosis.boot import is_enabled
+from .._diagnosis.imports import when_imported
 
 STARTED_BY_SUPERVISOR = "_rankzero_probe._diagnosis.boot"
 """Under `rankzero run`, sitecustomize has loaded the probe under this alias. A process has only one probe."""
@@ -72,12 +74,37 @@ def report_off(run: Any, check: str, reason: object) -> None:
 
 def shared_loop() -> Any:
     """The module that has this process's hooks on optimizers and loaders."""
+    return _shared("loop")
+
+
+def _shared(module: str) -> Any:
     if STARTED_BY_SUPERVISOR in sys.modules:
         with suppress_own(ImportError):  # An earlier release of the command has none.
-            return import_module(STARTED_BY_SUPERVISOR.replace(".boot", ".loop"))
-    from .._diagnosis import loop
+            return import_module(STARTED_BY_SUPERVISOR.replace(".boot", "." + module))
+    return import_module(".._diagnosis." + module, __package__)
 
-    return loop
+
+def logs_automatically(env: Mapping[str, str]) -> bool:
+    return env.get("RANKZERO_AUTO_LOG", "").strip().lower() not in ("no", "0", "false", "off")
+
+
+def join_clock(world_size: int, env: Mapping[str, str], is_lazy: bool) -> None:
+    """Lets the calls of a run read the ranks' common clock, once PyTorch is imported. Never raises.
+
+    Args:
+        world_size: The number of ranks of the run's role.
+        env: The environment, completed with the variables of the supervisor.
+        is_lazy: Whether other ranks may open the run at another step. It must not start the clock then.
+    """
+
+    def join(_: Any) -> None:
+        clock = _shared("clock").clock
+        clock.publish_to(ticks.current)
+        if not is_lazy:
+            clock.start(world_size, is_from_run=True)
+
+    if world_size > 1 and (is_enabled(env) or logs_automatically(env)):
+        when_imported("torch", join)
 
 
 def before_run_ends() -> None:

@@ -122,6 +122,8 @@ def open_worker(
     else:
         opened._mark_above, opened._mark = before, owner
         diagnosis.join(opened, origin, env)
+        if not identity.pool:
+            diagnosis.join_clock(identity.world_size, env, options["purpose"].is_lazy)
     capture = options["capture"]
     opened._lifecycle.start(bool(capture), capture is None and not is_separate and output.is_automatic(env))
     exit_hooks.watch(opened)

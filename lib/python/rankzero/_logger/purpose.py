@@ -16,6 +16,8 @@ class Purpose(NamedTuple):
     """Tells runs apart in place of a config, and is not logged."""
     alias: Optional[str] = None
     """The ID by which the script knows the run."""
+    is_lazy: bool = False
+    """A rank may open the run only with its first value, so the ranks may do so at different steps."""
 
     @property
     def is_integration(self) -> bool:
@@ -35,9 +37,13 @@ def current() -> Purpose:
 
 @contextmanager
 def opening_for(
-    kind: str, state: Optional[str] = None, config: Any = None, alias: Optional[str] = None
+    kind: str,
+    state: Optional[str] = None,
+    config: Any = None,
+    alias: Optional[str] = None,
+    is_lazy: bool = False,
 ) -> Iterator[None]:
-    before, _thread.purpose = _thread.purpose, Purpose(kind, state, config, alias)
+    before, _thread.purpose = _thread.purpose, Purpose(kind, state, config, alias, is_lazy)
     try:
         yield
     finally:

@@ -76,7 +76,7 @@ class Log:
 
     def _start_run(self) -> Run:
         # In TensorBoard, the directory identifies a run.
-        with opening_for("script", config={"directory": self._path}):
+        with opening_for("script", config={"directory": self._path}, is_lazy=True):
             run = start.init()
         run._is_anonymous = True
         return run
