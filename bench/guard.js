@@ -1,9 +1,10 @@
 /**
- * npm run bench:guard [-- --against COMMIT]: is this checkout slower than that commit?
+ * npm run bench:guard [-- --against COMMIT] [--stepless]: is this checkout slower than that commit?
  *
  * It measures both in turn, each as ratios to a peer, and exits with 1 if a ratio is still beyond its bound
  * after TRIES rounds. It needs an idle machine, so CI runs test/bench/counts.long.test.ts instead.
  * It also holds the growth of cost with steps (long/guard.js), restarts, names, runs and ranks (growth/).
+ * With --stepless, it only compares log() without a step (stepless/).
  */
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -20,6 +21,7 @@ import { guard as runs } from './growth/runs.js'
 import { benchPath, remove, runJson } from './kit.js'
 import { measureGrowth } from './long/guard.js'
 import { tableOf } from './report.js'
+import { guard as stepless } from './stepless/guard.js'
 
 /** One slow round of the other commit must not raise the bounds. */
 const ROUNDS_MIN = 2
@@ -84,8 +86,8 @@ async function guard(commit) {
   if (rows.some(({ verdict }) => verdict === 'worse')) process.exitCode = 1
 }
 
-async function guardGrowth() {
-  for (const [subject, measureRows] of Object.entries(GROWTH)) {
+async function guardRows(subjects) {
+  for (const [subject, measureRows] of Object.entries(subjects)) {
     const rows = (await measureRows()).map((row) => ({ ...row, verdict: judge(row.now, row) }))
     console.log(`\n${tableOf(
       [subject, 'bound', 'now', 'verdict'],
@@ -94,12 +96,16 @@ async function guardGrowth() {
   }
 }
 
-const { against } = parseArgs({ options: { against: { type: 'string' } } }).values
+const options = { against: { type: 'string' }, stepless: { type: 'boolean' } }
+const { against, stepless: isSteplessOnly } = parseArgs({ options }).values
 const commit = commitOf(against)
 if (commit === null) {
   const name = against ?? 'before HEAD'
   console.error(`bench:guard: found no commit ${name}, so nothing was measured. Pass --against COMMIT.`)
   process.exit(2)
 }
-await guard(commit)
-await guardGrowth()
+await guardRows({ 'log() without a step, two ranks': () => stepless(checkoutOf(commit)) })
+if (!isSteplessOnly) {
+  await guard(commit)
+  await guardRows(GROWTH)
+}

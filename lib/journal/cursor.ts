@@ -6,7 +6,9 @@
  * It writes nothing: cells and deletions are reader.ts, damage is recovery.ts.
  */
 import { Kind, type RecordSink } from '../record/index.ts'
-import { BODY, extrasOf, FLAG_MARK, FLAG_WEIGHT, HEAD_BYTES, RECORD, STEP, TIME, type Header } from './format.ts'
+import {
+  BODY, extrasOf, FLAG_MARK, FLAG_WEIGHT, HEAD_BYTES, RECORD, STEP, TIME, type Header,
+} from './format.ts'
 import { SegmentFiles } from './segment-files.ts'
 import { findRecord, kindAt, walk, window } from './window.ts'
 

@@ -1,5 +1,6 @@
 /** Chooses the marks of a process's calls without a step (record/call-mark.ts). In Node, the tick is 0. */
 import { markOf, Placement } from '../record/call-mark.ts'
+import type { Asset } from '../record/index.ts'
 
 // Constants of this module are folded into log(); imported ones are loaded each time.
 const [COUNTED, PINNED] = [markOf(Placement.counted), markOf(Placement.pinned)]
@@ -29,6 +30,11 @@ export class Marks {
     if (!this.hasPeers) return {}
     const isAttached = step === this.#markedStep && step !== this.namedStep
     return { call: isAttached ? markOf(Placement.attached) : this.ofValues(step) }
+  }
+
+  /** For an asset whose call passed no step. */
+  withAssetMark(asset: Asset): Asset & Marked {
+    return asset.step === null ? asset : { ...asset, ...this.ofMedia(asset.step) }
   }
 
   /** For a record that only refers to the current `step`. It has a mark if a marked call has counted it. */

@@ -128,7 +128,10 @@ export class Recorder {
   }
 
   asset(dir: string, source: AssetSource, options: AssetOptions = {}): void {
-    this.say('asset', (step) => assetBody(dir, source, { step, ...options }))
+    this.say('asset', (step) => {
+      const body = assetBody(dir, source, { step, ...options })
+      return options?.step == null ? this.marks.withAssetMark(body) : body
+    })
   }
 
   /** `make` stores bytes, before anything is written: a getter may still log. Null: why is told. */
@@ -157,8 +160,8 @@ export class Recorder {
   }
 
   html(dir: string, text: string): void {
-    const about = { name: 'html', type: 'html' }
-    this.say('asset', (step) => assetBody(dir, Buffer.from(String(text)), { ...about, step }))
+    this.say('asset', (step) => this.marks.withAssetMark(
+      assetBody(dir, Buffer.from(String(text)), { name: 'html', type: 'html', step })))
   }
 
   /** A warning shows `given`. */
@@ -176,7 +179,7 @@ export class Recorder {
     this.#between('alert', title, () => {
       this.#alerts ??= new AlertLimiter((line) => this.refusals.warn(line))
       const body = this.#alerts.admit(title, options, this.#step, monotonicMs())
-      return body === null || this.#payload(Kind.facts, body)
+      return body === null || this.#payload(Kind.facts, { ...body, ...this.marks.ofCurrent(this.#step) })
     })
   }
 

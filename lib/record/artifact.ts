@@ -62,6 +62,8 @@ export interface ArtifactSaid {
   serial?: number
   /** Without a step: that of the last `log()`, unless the script may log a step's metrics after saving. */
   current?: number
+  /** The mark (call-mark.ts) of `current`, if that is a counted step. */
+  currentCall?: number
   aliases?: string[]
   metadata?: Record<string, unknown>
   /** Whether every rank gives a part; absent: what the files look like decides. */

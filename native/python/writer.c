@@ -33,7 +33,11 @@ enum { COUNTED = 1, PINNED = 2, PLACEMENTS = 8 };
 enum { SEQ, POINTS, AT, END, LAP, CURSOR_FIELDS };
 typedef struct { PyObject head; long long first, last; } Span;
 typedef struct { PyObject head; long long cursor[CURSOR_FIELDS]; uint32_t seed; } Journal;
-typedef struct { PyObject head; long long step, named_step, marked_step; bool busy, exclusive, has_peers; } Run;
+typedef struct {
+  PyObject head;
+  long long step, named_step, marked_step;
+  bool busy, exclusive, has_peers;
+} Run;
 
 /* The arguments of log(). A weight of 0 means that none was given. A CountedStep is not a named step. */
 typedef struct { PyObject *values; long long step; double weight; bool is_named; } Call;

@@ -144,6 +144,12 @@ function make(): object {
       fill(writer)
       writer.f64[OWNER.promised] = writer.logged + 2
     }),
+    vector('calls without a step: counted, pinned with a weight, and at a high tick', 4096, (writer) => {
+      fill(writer)
+      log(writer, 0, 1, [1, 2, 3], NaN, 1)
+      log(writer, 0, 2, [4, 5, 6], 32, 8 * 3 + 2)
+      log(writer, 0, 3, [7, 8, 9], NaN, 8 * 2 ** 40 + 1)
+    }),
   ]
   return {
     about: 'docs/contributing/journal.md as bytes. Files are "<length>:<hex>", then zeros. See golden.py.',
@@ -205,5 +211,5 @@ test('a second language reads the same', () => {
   const script = join(import.meta.dirname, 'golden.py')
   const { status, stdout, stderr, error } = spawnSync('python3', [script, GOLDEN], { encoding: 'utf8' })
   expect(error, 'python3 is needed for this test').toBeUndefined()
-  expect([status, stdout, stderr]).toEqual([0, '7 journals read\n', ''])
+  expect([status, stdout, stderr]).toEqual([0, '8 journals read\n', ''])
 })

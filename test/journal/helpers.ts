@@ -48,17 +48,17 @@ export function journalIn(shm: string, over: Partial<JournalOptions> = {}): Jour
 
 /** One call of log(): every value of the record is derived from its step, so that a reader can check it. */
 export function log(
-  writer: JournalWriter, layout: number, step: number, values: readonly number[], weight = NaN,
+  writer: JournalWriter, layout: number, step: number, values: readonly number[], weight = NaN, mark = 0,
 ): boolean {
   const weighted = !Number.isNaN(weight)
-  const at = writer.begin(values.length, weighted)
+  const at = writer.begin(values.length, weighted, mark !== 0)
   if (at < 0) {
     writer.drop(layout, values.length)
     return false
   }
   const { f64 } = writer
   for (let i = 0; i < values.length; i++) f64[at + i] = values[i]!
-  writer.commit(layout, values.length, step, weight, 1_700_000_000_000 + step)
+  writer.commit(layout, values.length, step, weight, 1_700_000_000_000 + step, mark)
   return true
 }
 
@@ -68,6 +68,7 @@ export interface Taken {
   layout?: number
   step?: number
   weight?: number
+  mark?: number
   time: number
   values?: number[]
   body?: unknown
@@ -78,10 +79,11 @@ export class Collector implements RecordSink {
 
   values(
     seq: number, layout: number, step: number, weight: number, time: number,
-    values: Float64Array, at: number, count: number,
+    values: Float64Array, at: number, count: number, mark = 0,
   ): void {
     this.taken.push({
       seq, kind: Kind.values, layout, step, weight, time, values: [...values.subarray(at, at + count)],
+      ...mark !== 0 && { mark },
     })
   }
 

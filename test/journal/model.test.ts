@@ -6,7 +6,7 @@ import { Collector, journalIn, log, readAll, scratch } from './helpers.ts'
 import { rounds } from '../setup/tier.ts'
 
 type Act =
-  | { do: 'log'; times: number; count: number; weighted: boolean }
+  | { do: 'log'; times: number; count: number; weighted: boolean; marked: boolean }
   | { do: 'text'; bytes: number }
   | { do: 'read'; bytes: number }
   | { do: 'trim' | 'trimHalf' | 'reopen' | 'tick' | 'back' }
@@ -14,7 +14,7 @@ type Act =
 const act: fc.Arbitrary<Act> = fc.oneof(
   { weight: 5, arbitrary: fc.record({
     do: fc.constant('log' as const), times: fc.integer({ min: 1, max: 60 }),
-    count: fc.integer({ min: 1, max: 12 }), weighted: fc.boolean(),
+    count: fc.integer({ min: 1, max: 12 }), weighted: fc.boolean(), marked: fc.boolean(),
   }) },
   { weight: 1, arbitrary: fc.record({ do: fc.constant('text' as const), bytes: fc.nat(5000) }) },
   { weight: 4, arbitrary: fc.record({ do: fc.constant('read' as const), bytes: fc.nat(9000) }) },
@@ -43,11 +43,15 @@ test.each([4096, 16_384, 0])('a ring of %i bytes keeps every accepted record', (
       }
       let step = 0
       let accepted = 0
+      /** The weight and the mark of each step. */
+      const extras: [number | null, number][] = []
       for (const a of acts) {
         if (a.do === 'log') {
           for (let i = 0; i < a.times; i++, step++) {
             const values = new Array(a.count).fill(step)
-            if (log(writer, a.count, step, values, a.weighted ? step : NaN)) accepted += a.count
+            const [weight, mark] = [a.weighted ? step : NaN, a.marked ? 8 * step + 1 : 0]
+            extras.push([a.weighted ? weight : null, mark])
+            if (log(writer, a.count, step, values, weight, mark)) accepted += a.count
           }
         } else if (a.do === 'text') writer.payload(Kind.text, { line: 'x'.repeat(a.bytes) }, 0)
         else if (a.do === 'read') reader.read(sink, a.bytes)
@@ -73,6 +77,7 @@ test.each([4096, 16_384, 0])('a ring of %i bytes keeps every accepted record', (
       const records = [...delivered.values()].map((text) => JSON.parse(text))
       const values = records.filter((record) => record.kind === Kind.values)
       expect(values.every((r) => r.values.every((v: number) => v === r.step))).toBe(true)
+      expect(values.map((r) => [r.weight, r.mark ?? 0])).toEqual(values.map((r) => extras[r.step]))
       expect(values.reduce((sum, r) => sum + r.values.length, 0)).toBe(accepted)
       const lost = records.filter((record) => record.kind === Kind.lost)
         .flatMap((record) => Object.values(record.body.points as Record<string, number>))

@@ -6,6 +6,7 @@ export interface Record {
   values: number[]
   step: number
   weight: number
+  mark?: number
 }
 
 /** A journal in memory; `full` makes it refuse records, as one does whose cap is reached. */
@@ -23,22 +24,24 @@ export class FakeJournal implements JournalWriter {
   full = false
   #at = 0
   #begun = -1
+  #isMarked = false
 
-  begin(count: number): number {
+  begin(count: number, _weighted = false, marked = false): number {
     if (this.full) return -1
     this.#begun = count
+    this.#isMarked = marked
     this.#at = (this.#at + 7) % 1000
     return this.#at
   }
 
-  commit(layout: number, count: number, step: number, weight: number): void {
+  commit(layout: number, count: number, step: number, weight: number, _time = 0, mark = 0): void {
     if (this.#begun !== count) throw new Error('commit without its begin')
     this.#begun = -1
     const names = this.layouts.get(layout)
     if (names?.length !== count) throw new Error(`layout ${layout} is not of ${count} names`)
     this.logged += count
     const values = Array.from(this.f64.subarray(this.#at, this.#at + count))
-    this.records.push({ names, values, step, weight })
+    this.records.push({ names, values, step, weight, ...this.#isMarked && { mark } })
   }
 
   drop(_layout: number, count: number): void {

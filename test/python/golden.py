@@ -30,12 +30,12 @@ def at(time):
     clock = time
 
 
-def log(journal, layout, step, values, weight=None):
+def log(journal, layout, step, values, weight=None, mark=0):
     at(1_700_000_000_000 + step)
     if weight is None:
-        done = journal.put(layout, step, values)
+        done = journal.put(layout, step, values, mark)
     else:
-        done = journal.put_slowly(layout, step, weight, values)
+        done = journal.put_slowly(layout, step, weight, values, mark=mark)
     if not done:
         journal.drop(layout)
 
@@ -101,9 +101,16 @@ def killed(journal, _):
     journal.promise(2)
 
 
+def marked(journal, _):
+    layout = fill(journal)
+    log(journal, layout, 1, [1, 2, 3], None, 1)
+    log(journal, layout, 2, [4, 5, 6], 32, 8 * 3 + 2)
+    log(journal, layout, 3, [7, 8, 9], None, 8 * 2**40 + 1)
+
+
 ACTS = [(4096, lambda journal, drain: fill(journal)), (4096, second_lap),
         (0, lambda journal, drain: fill(journal)), (4096, overfull), (4096, beside), (4096, versions),
-        (4096, killed)]
+        (4096, killed), (4096, marked)]
 
 
 def make(origin, vector, ring_bytes, act, directory):

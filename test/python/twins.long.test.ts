@@ -23,7 +23,8 @@ const value = mostly(
   'Scalar(1)', "{'b': 1, 'c': {'d': 2.5}}",
 )
 const step = mostly(
-  fc.nat(30).map(String), 10, 'None', 'True', '-1', '2.0', '2.5', '2**53-1', '2**53', '2**64',
+  fc.oneof(fc.nat(30).map(String), fc.nat(30).map((n) => `CountedStep(${n})`)), 10,
+  'None', 'True', '-1', '2.0', '2.5', '2**53-1', '2**53', '2**64', 'CountedStep(-1)', 'CountedStep(2**53)',
 )
 const weight = mostly(fc.constantFrom('32', '0.5'), 2, 'None', 'True', '0', '-1', '1e999', "float('nan')")
 const names = fc.constantFrom(
@@ -44,6 +45,7 @@ const statement = fc.oneof(
   { arbitrary: log, weight: 30 },
   { arbitrary: splitLog, weight: 3 },
   fc.nat(30).map((to) => `run.resume(${to})`),
+  fc.constantFrom('tick[0] += 1', 'tick[0] += 2**40'),
   fc.constant("run.log({'w%d' % i: i for i in range(100)})"),
   mostly(
     fc.constantFrom('drain()', 'run._lifecycle.report()', "run.text('t' * 900)"), 8,
@@ -52,7 +54,8 @@ const statement = fc.oneof(
   ),
 )
 const aCase = fc.record({
-  ring: fc.constantFrom(4096, 16_384), statements: fc.array(statement, { minLength: 100, maxLength: 250 }),
+  ring: fc.constantFrom(4096, 16_384), world: fc.constantFrom(1, 2),
+  statements: fc.array(statement, { minLength: 100, maxLength: 250 }),
 })
 
 interface Played { times: number[]; states: string[]; inC: number }
@@ -102,6 +105,19 @@ print([(i, b - a) for i, (a, b) in enumerate(zip(counts(), counts())) if abs(b -
 `, IN_C, program)
   expect(stdout, stderr)
     .toBe('True (values=None, /, *more, step=None, weight=None, **odd) Logs one value per metric\n[]\n')
+})
+
+it('the C writer takes calls without a step, and counted steps, in a job with several ranks', () => {
+  const { stdout, stderr } = leave(`import rankzero
+from rankzero._logger.marks import CountedStep
+run = rankzero.init(rank=1, world_size=2)
+run._lifecycle._stop.set(); run._lifecycle._thread.join()
+run.log({"m": 0})
+run._log = lambda *args, **kwargs: print("in Python")
+run.log({"m": 1}); run.log({"m": 2}, step=CountedStep(7))
+print(run._marked_step, run._named_step)
+`, IN_C)
+  expect(stdout, stderr).toBe('7 -1\n')
 })
 
 it('the C writer waits while another thread is inside a call', () => {

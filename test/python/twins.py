@@ -11,11 +11,13 @@ import sys
 import time
 from pathlib import Path
 
+from rankzero._base import ticks
 from rankzero._base.format import AGENT_COPY, EPOCH, HEAD, OVERFLOW_DONE, TAIL
 from rankzero._journal import writer as journal_module
 from rankzero._journal.files import JournalOptions, find_place
 from rankzero._logger import shapes
 from rankzero._logger.lifecycle import RunFacts
+from rankzero._logger.marks import CountedStep
 from rankzero._logger.summary import Summary
 from rankzero._logger.worker_run import WorkerRun
 
@@ -55,11 +57,13 @@ def files():
 def play(case):
     env = {"RANKZERO_SHM_DIR": os.path.join(sys.argv[1], "shm")}
     journal = journal_module.Journal(find_place(JournalOptions(ORIGIN, env, 8192, 1, case["ring"])))
-    facts = RunFacts(0, 1, 0, "node", sys.argv[1], None, {}, {}, 0, False, lambda: True, lambda exit: None)
+    size, ticks.current[0] = case["world"], 0
+    facts = RunFacts(0, size, 0, "node", sys.argv[1], None, {}, {}, 0, False, lambda: True, lambda exit: None)
     # Its lifecycle is not started, so no thread writes between the statements.
     run = Counting(facts, journal, None)
     run._recorder.print_warnings = lambda: None
     scope = {"run": run, "Scalar": Scalar, "drain": lambda: drain(journal)}
+    scope.update(CountedStep=CountedStep, tick=ticks.current)
     times, states, in_c = [], [], 0
     for i, statement in enumerate(case["statements"]):
         now = case["times"][i] if "times" in case else time.time_ns() // 1_000_000
@@ -75,7 +79,8 @@ def play(case):
         times.append(now)
         summary = Summary(run._layouts, run._shapes.bests)
         ring = hashlib.sha256(Path(journal.path).read_bytes()).hexdigest()
-        states.append(repr((statement, ring, run._step, summary, summary.best)))
+        steps = run._step, run._named_step, run._marked_step
+        states.append(repr((statement, ring, steps, summary, summary.best)))
     journal_module.time_ns = lambda: 0
     run._lifecycle.write_end(0, None)
     journal.close()

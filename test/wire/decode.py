@@ -121,7 +121,9 @@ class Batch:
             self.step = steps[0]
         if mode >> 4 & 3 != 2:
             self.time = times[0]
-        weighted = mode >> 6
+        marks = self.sequence(self.take("B")[0], count, 0) if mode & 128 else [0] * count
+        assert len({mark % 8 == 6 for mark in marks}) == 1, "unmatched records share a group with others"
+        weighted = mode >> 6 & 1
         tags = self.take("%dB" % ((names + weighted + 3) // 4))
         columns = [self.column(tags[c // 4] >> 2 * (c % 4) & 3, count) for c in range(names + weighted)]
         weights = columns.pop() if weighted else [float("nan")] * count
@@ -129,6 +131,8 @@ class Batch:
             self.records.append({"seq": seqs[i], "layout": layout, "step": steps[i], "time": times[i],
                                  "weight": None if weights[i] != weights[i] else weights[i],
                                  "values": [column[i] for column in columns]})
+            if marks[i]:
+                self.records[-1]["mark"] = marks[i]
         return names * count
 
     def payloads(self, count):

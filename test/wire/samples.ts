@@ -126,4 +126,12 @@ export const batchSamples: { name: string; records: Rec[] }[] = [
     ],
   },
   { name: 'a record without values', records: [row(9, 0, 3, NaN, T)] },
+  {
+    name: 'marks: beside a call with a step, with a weight, and an unmatched record in a group of its own',
+    records: [
+      row(1, 1, 0, NaN, T, 1), { ...row(2, 1, 1, NaN, T, 2), mark: 8 + 1 },
+      { ...row(3, 1, 2, NaN, T, 3), mark: 8 + 6 }, { ...row(4, 1, 2, 32, T, 4), mark: 16 + 5 },
+      { ...row(5, 2, 2, NaN, T, 5), mark: 8 * 2 ** 40 + 2 },
+    ],
+  },
 ]

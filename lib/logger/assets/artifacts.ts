@@ -81,8 +81,8 @@ export class Versions {
     if (body.step !== null) return { ...body, repeat: countUp(this.#repeats, `${name}:${body.step}`) }
     const said = { ...body, call: countUp(this.#said, name), repeat: 0 }
     if (current === null) this.#savedFirst.add(name)
-    else if (!this.#savedFirst.has(name)) return { ...said, current }
-    else this.#recorder.refusals.warn(`artifact ${name}: ${UNKNOWN_STEP}`)
+    else if (this.#savedFirst.has(name)) this.#recorder.refusals.warn(`artifact ${name}: ${UNKNOWN_STEP}`)
+    else return { ...said, current, currentCall: this.#recorder.marks.ofCurrent(current).call }
     return said
   }
 

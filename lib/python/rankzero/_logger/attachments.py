@@ -14,6 +14,8 @@ from .._base.texts import as_utf8
 from .._base.values import cut_text, is_name, plain, step_of
 from .._media.assets import asset_body, is_facts
 from ..errors import RankzeroError
+from .marks import ATTACHED, CONTINUED, CountedStep, mark_current, mark_media, with_placement
+from .pending_values import PendingValues
 from .recorder import PAYLOAD_BYTES_MAX, Recorder
 from .refusals import UNLOGGED_MAX, WHY_SHOWN_MAX
 from .steps import Steps, next_step, take
@@ -37,10 +39,15 @@ def _labelled(label: Label) -> Dict[str, Any]:
     return {} if label is None else {"comet": label}
 
 
+def _marked(mark: int, field: str = "call") -> Dict[str, int]:
+    return {field: mark} if mark else {}
+
+
 class Attachments:
-    def __init__(self, recorder: Recorder, directory: str) -> None:
+    def __init__(self, recorder: Recorder, pending: PendingValues, directory: str) -> None:
         """`directory` is the parent of the run directories."""
         self._recorder = recorder
+        self._pending = pending
         self._dir = directory
         self._answers: Optional[Answers] = None
         self._serial = 0
@@ -92,8 +99,9 @@ class Attachments:
 
         def write() -> bool:
             self._alerts = self._alerts or AlertLimiter(recorder.refusals.warn)
-            body = self._alerts.admit(title, text, level, wait, recorder.state._step, monotonic())
-            return body is None or recorder.payload(Kind.facts, body)
+            step = recorder.state._step
+            body = self._alerts.admit(title, text, level, wait, step, monotonic())
+            return body is None or recorder.payload(Kind.facts, {**body, **_marked(self._mark_now(step))})
 
         recorder.submit("alert", title, write)
 
@@ -147,11 +155,12 @@ class Attachments:
         self, source: Any, name: Optional[str], kind: str, step: Optional[int],
         metadata: Optional[Mapping[str, Any]], label: Label = None,
     ) -> None:
+        given = step
         if step is None and self._recorder.state._step >= 0:
             step = self._recorder.state._step
         body = self.store_asset(source, name, kind, step, metadata, self.note_unlogged)
         if body is not None:
-            self._submit("asset", Kind.asset, {**body, **_labelled(label)})
+            self._submit_asset({**body, **_labelled(label)}, given)
 
     def store_asset(
         self, source: Any, name: Optional[str], kind: str, step: Optional[int],
@@ -164,11 +173,42 @@ class Attachments:
             on_failure(name or source, self._fail("asset", error))
             return None
 
-    def record_asset(self, body: Dict[str, Any]) -> None:
-        """Records an asset that was stored earlier, by default at the current step."""
-        if body.get("step") is None and self._recorder.state._step >= 0:
+    def record_asset(self, body: Dict[str, Any], is_background: bool = False) -> None:
+        """Records an asset that was stored earlier, by default at the current step.
+
+        A background copy is no call of the script, so it has no counterpart on other ranks.
+        """
+        given = body.get("step")
+        if given is None and self._recorder.state._step >= 0:
             body = {**body, "step": self._recorder.state._step}
-        self._submit("asset", Kind.asset, body)
+        self._submit_asset(body, given, is_background)
+
+    def _submit_asset(self, body: Dict[str, Any], given: Any, is_background: bool = False) -> None:
+        """`given` is the `step` argument of the call."""
+        state, step = self._recorder.state, body.get("step")
+
+        def write() -> bool:
+            mark = 0
+            if step is not None and is_background:
+                mark = self._mark_now(step)
+            elif step is not None and (given is None or type(given) is CountedStep):
+                self._follow_pending()
+                mark = (given is None and mark_current(state, step)) or mark_media(state, step)
+            return self._recorder.payload(Kind.asset, {**body, **_marked(mark)})
+
+        self._recorder.submit("asset", None, write)
+
+    def _follow_pending(self) -> None:
+        """A marked record may be attached to the previous marked call, which must be written first."""
+        if self._pending.first_mark():
+            self._pending.settle()
+
+    def _mark_now(self, step: int) -> int:
+        """As `mark_current`, for a record that must not wait for a device, which may hang."""
+        if self._pending.first_mark() and self._pending.have_arrived():
+            self._pending.settle()
+        mark, overtaken = mark_current(self._recorder.state, step), self._pending.first_mark()
+        return with_placement(overtaken, ATTACHED) if mark and overtaken else mark
 
     def artifact(
         self, name: str, path: Any, kind: str, step: Optional[int], aliases: Iterable[str],
@@ -199,8 +239,15 @@ class Attachments:
             body["serial"], self._serial = self._serial, self._serial + 1
             answers = self._answers = self._answers or Answers(keep_agent)
             answers.ask(recorder.journal.path, body["serial"])
-        self._submit("artifact", Kind.artifact, body)
+        recorder.submit("artifact", None, partial(self._write_artifact, body))
         return Artifact(partial(answers.get, body["serial"]), name, body["step"])
+
+    def _write_artifact(self, body: Dict[str, Any]) -> bool:
+        mark = 0
+        if "current" in body:
+            self._follow_pending()
+            mark = mark_current(self._recorder.state, body["current"])
+        return self._recorder.payload(Kind.artifact, {**body, **_marked(mark, "currentCall")})
 
     def use(self, reference: str, look_up: Callable[[str], Any]) -> Optional[str]:
         body, path = self.resolve(reference, look_up)
@@ -249,9 +296,19 @@ class Attachments:
                 state._step = next_step(spans, state._step)
             else:
                 take(spans, number)
-                state._step = state._named_step = number
+                state._step = number
+            mark = 0
+            if step is None or type(step) is CountedStep:
+                self._follow_pending()
+                mark = mark_media(state, state._step)
+            else:
+                state._named_step = state._step
             named = {"name": name, "step": state._step, **_labelled(label)}
-            return all(recorder.payload(Kind.counts, {**named, what: one}) for one in parts)
+            for part in parts:
+                if not recorder.payload(Kind.counts, {**named, what: part, **_marked(mark)}):
+                    return False
+                mark = mark and with_placement(mark, CONTINUED)
+            return True
 
         recorder.submit(what, None, write)
 

@@ -24,7 +24,6 @@ from typing import (
     Mapping,
     Optional,
     Sequence,
-    Tuple,
     TypeVar,
     Union,
     cast,
@@ -35,7 +34,7 @@ from .._base.format import Kind
 from .._base.limits import EXIT_POLL_MS, ID_WAIT_MS, STEP_MAX
 from .._base.scalars import begin_all, cpu_floats
 from .._base.ticks import current as tick
-from .._base.values import columns_of, is_name, number_of, step_of
+from .._base.values import columns_of, is_name, step_of
 from .._journal import forks
 from .._journal.forks import unforked
 from .._journal.layouts import Layout
@@ -45,10 +44,11 @@ from .._rank.detect import Owner
 from ..types import MERGES, REDUCES, Run
 from . import diagnosis, run_state
 from .agent import AgentKeeper
-from .arguments import LOG_TAKES, forgiving, sort_out
+from .arguments import forgiving
 from .attachments import Attachments
 from .ended_runs import wait_until_readable
 from .lifecycle import Lifecycle, RunFacts
+from .log_arguments import bind, weight_of
 from .marks import COUNTED, NO_STEP, PINNED, PLACEMENTS, CountedStep, mark_values
 from .pending_values import Call, PendingValues
 from .recorder import Recorder, sets_busy
@@ -128,7 +128,7 @@ class WorkerRun(Run, RunState):
         self._pending = PendingValues(recorder, shapes)
         self._stop = StopFlag(recorder)
         self._step_facts = StepFacts(recorder)
-        self._attachments = Attachments(recorder, facts.dir)
+        self._attachments = Attachments(recorder, self._pending, facts.dir)
         self._lifecycle = Lifecycle(facts, keeper, recorder, shapes, self._pending, self._attachments)
 
     @property
@@ -220,7 +220,7 @@ class WorkerRun(Run, RunState):
                 heir.log(values, *more, step=step, weight=weight, **odd)
             return None
         if more or odd:
-            values, step, weight = self._bind(values, more, step, weight, odd)
+            values, step, weight = bind(recorder, values, more, step, weight, odd)
         if recorder.ended:
             return recorder.refuse_late(values)
         known = self._shapes.find_wide(values)
@@ -235,7 +235,7 @@ class WorkerRun(Run, RunState):
             if type(step) is not CountedStep:
                 step = self._named_step = number
         if weight is not None:
-            weight = self._weight_of(weight)
+            weight = weight_of(recorder, weight)
         if known is not None:
             return self._put(*known, step, weight, False)
         begun, causes, waits = begin_all(columns[1])
@@ -258,26 +258,6 @@ class WorkerRun(Run, RunState):
                 waits = waits or isinstance(taken, Arriving)
         if names:
             self._put(names, self._shapes.of(tuple(names)), numbers, step, weight, waits)
-
-    def _bind(
-        self, values: Any, more: Sequence[Any], step: Any, weight: Any, odd: Mapping[str, Any]
-    ) -> Tuple[Any, Any, Any]:
-        """Returns values, step and weight of a call with unusual or surplus arguments."""
-        named = dict(odd)
-        if values is None:
-            values = named.pop("values", None)
-        named.update({name: each for name, each in (("step", step), ("weight", weight)) if each is not None})
-        taken, unknown = sort_out(LOG_TAKES, [values, *more], named)
-        if unknown:
-            self._recorder.misused("log", LOG_TAKES, unknown)
-        return taken["values"], taken.get("step"), taken.get("weight")
-
-    def _weight_of(self, weight: Any) -> float:
-        number, cause = number_of(weight)
-        if number is not None and 0 < number < float("inf"):
-            return float(number)
-        self._recorder.refusals.note("partial weight" if cause == "partial" else "weight", weight)
-        return 1.0
 
     def _put(
         self, names: Sequence[str], shape: Shape, numbers: Sequence[Any], step: Optional[int],

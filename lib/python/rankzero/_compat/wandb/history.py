@@ -12,6 +12,7 @@ from ..._base.values import DEPTH_MAX, number_of, step_of
 from ..._logger.marks import CountedStep
 from ...types import Run as OurRun
 from ..shims import say_once
+from .media import is_media
 from .metrics import Definitions
 from .summary import ON_DEVICE, SummaryStore
 
@@ -51,8 +52,10 @@ class History:
             step: The step of the values. A higher step than the current one commits the current row.
             commit: Whether to commit the row and advance the step. Defaults to True without `step`.
         """
+        is_counted = step is None
         if step is not None and not (type(step) is int and 0 <= step <= STEP_MAX):
-            step = _whole_step(step)
+            given, step = step, _whole_step(step)
+            is_counted = step is None or type(given) is CountedStep
         is_plain = type(data) is dict and NUMBERS.issuperset(map(type, data.values()))
         if not is_plain:
             if not hasattr(data, "items"):
@@ -71,7 +74,7 @@ class History:
             self._run._counts_rows = step is None
             if is_commit:
                 self.step = at + 1
-            marked = CountedStep(at) if step is None and self._has_peers else at
+            marked = CountedStep(at) if is_counted and self._has_peers else at
             if is_plain:
                 self._run.log(data, step=marked)
             else:
@@ -119,6 +122,7 @@ class History:
         """Stores values of any type, and returns what the summary shows of them."""
         numbers: Dict[str, Any] = {}
         shown: Dict[str, Any] = {}
+        attached: Dict[str, Any] = {}
         for name, value in data.items():
             if type(value) in NUMBERS:
                 numbers[name] = shown[name] = value
@@ -127,11 +131,15 @@ class History:
                 shown[name] = value
             elif value is None:
                 shown[name] = None
-            elif not self._store_media(name, value, int(step)):
+            elif type(step) is CountedStep and is_media(value):
+                attached[name] = value  # The aggregator moves it with the numbers, which must come first.
+            elif not self._store_media(name, value, step):
                 numbers[name] = value
                 shown[name] = self._shown(name, value)
         if numbers:
             self._run.log(numbers, step=step)
+        for name, value in attached.items():
+            self._store_media(name, value, step)
         return shown
 
     def _shown(self, name: str, value: Any) -> Any:

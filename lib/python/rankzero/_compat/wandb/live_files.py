@@ -112,7 +112,7 @@ class LiveFiles:
             with run._recorder.lock:
                 # The script may have saved a newer version meanwhile, which has to stay the last.
                 if self._stored.get(path) == earlier and run._recorder.is_open and not self.is_stopped:
-                    run._attachments.record_asset(body)
+                    run._attachments.record_asset(body, is_background=True)
                     self._stored[path] = version
         return version[1]
 

@@ -9,6 +9,7 @@ from functools import partial
 from importlib import import_module
 from typing import Any, Callable, Dict
 
+from ...._logger.marks import CountedStep
 from ...shims import say_once
 from ..names import Error
 from . import local
@@ -93,9 +94,9 @@ def _record(run: Any, options: Dict[str, Any], is_beside: bool) -> None:
             local.adopt(run, recorder.session)
         elif _continues(run._settings) and run.step > recorder.session.step:
             # The earlier steps of a resumed run may exist only on the W&B server.
-            recorder.log({}, run.step, False)
+            recorder.log({}, CountedStep(run.step), False)
         if run.__dict__.get(PICKLED_STEP, 0) > recorder.session.step:
-            recorder.log({}, run.__dict__[PICKLED_STEP], False)
+            recorder.log({}, CountedStep(run.__dict__[PICKLED_STEP]), False)
     finally:
         run.__dict__[ATTRIBUTE] = recorder
     # With `+`, the folder also holds wandb's own logs and its copies of media.

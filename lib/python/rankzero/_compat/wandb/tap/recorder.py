@@ -2,6 +2,7 @@
 
 from typing import Any, Dict, Mapping, Optional
 
+from ...._logger.marks import CountedStep
 from .. import artifacts, media
 from ..files import SavedFiles
 from ..session import Session
@@ -85,7 +86,7 @@ class Recorder:
     def summary(self, summary_record: Any) -> None:
         store = self.session.summary._store
         for item in summary_record.update:
-            if not media.store(self.session, "/".join(item.key), item.value, self.session.step):
+            if not media.store(self.session, "/".join(item.key), item.value, CountedStep(self.session.step)):
                 store.assign(tuple(item.key), find("util:json_friendly_val")(item.value))
         for item in summary_record.remove:
             if item.key[0] in self.session.summary:

@@ -1,0 +1,30 @@
+"""The unusual arguments of log(), which only its slow path reads."""
+
+from typing import Any, Mapping, Sequence, Tuple
+
+from .._base.values import number_of
+from .arguments import LOG_TAKES, sort_out
+from .recorder import Recorder
+
+
+def bind(
+    recorder: Recorder, values: Any, more: Sequence[Any], step: Any, weight: Any, odd: Mapping[str, Any]
+) -> Tuple[Any, Any, Any]:
+    """Returns values, step and weight of a call with unusual or surplus arguments."""
+    named = dict(odd)
+    if values is None:
+        values = named.pop("values", None)
+    named.update({name: each for name, each in (("step", step), ("weight", weight)) if each is not None})
+    taken, unknown = sort_out(LOG_TAKES, [values, *more], named)
+    if unknown:
+        recorder.misused("log", LOG_TAKES, unknown)
+    return taken["values"], taken.get("step"), taken.get("weight")
+
+
+def weight_of(recorder: Recorder, weight: Any) -> float:
+    """An invalid weight warns, and counts as 1."""
+    number, cause = number_of(weight)
+    if number is not None and 0 < number < float("inf"):
+        return float(number)
+    recorder.refusals.note("partial weight" if cause == "partial" else "weight", weight)
+    return 1.0
