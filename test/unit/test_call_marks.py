@@ -9,7 +9,7 @@ from rankzero import comet, tensorboard, wandb
 from rankzero._base import ticks
 from rankzero._base.device import Arriving
 from rankzero._base.format import Kind
-from rankzero._logger import attachments, worker_run
+from rankzero._logger import attachments, autolog, worker_run
 from rankzero._logger.marks import CountedStep
 
 from .drop_ins import CometTest
@@ -120,6 +120,14 @@ class CallMarksTest(CometTest):
                 ("log(a); tick(); run.artifact('m', b'x')", "0 counted, 0 attached@1"),
             ],
         )
+
+    def test_automatic_metrics_name_no_step(self):
+        run, auto = rankzero.init(), autolog.Auto(None, None)
+        run.log({"a": 1})
+        auto._run, auto._waiting = run, {"torch/lr": 0.1}
+        auto.flush(run._recorder)
+        run.log({"b": 1})
+        self.assertEqual(marks_in(self.take_journal()), "0 counted, 0 none, 0 counted")
 
     def test_the_parts_of_a_split_record(self):
         self.use(mock.patch.object(attachments, "PAYLOAD_BYTES_MAX", 0))
