@@ -1,4 +1,4 @@
-/** The ticks that two Gloo ranks see after each step. `J` stands for a jump, and `|` separates unequal ranks. */
+/** The ticks that two Gloo ranks see after each step. `J` is a jump, and `|` separates unequal ranks. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
@@ -37,7 +37,8 @@ async function seen(flags: string[], opening: string, loops: string[]): Promise<
   const job = await place.run(['run', '--nproc', '2', ...flags, '--', ...program], { PYTHONPATH: SITE })
   expect(job.code, job.stderr).toBe(0)
   const ranks = [0, 1].map(
-    (rank) => JSON.parse(readFileSync(join(place.root, `ticks-${rank}.json`), 'utf8')) as Record<string, unknown>,
+    (rank) =>
+      JSON.parse(readFileSync(join(place.root, `ticks-${rank}.json`), 'utf8')) as Record<string, unknown>,
   )
   const ofBoth = (name: string): string => [...new Set(ranks.map((one) => one[name]))].join(' | ')
   return Object.fromEntries(['start', 'hooks', ...loops].map((name) => [name, ofBoth(name)]))
@@ -54,5 +55,9 @@ it.each([
   { flags: ['--no-diagnosis'], opening: 'lazy', start: '0', hooks: '1', ticks: '0 0 0' },
 ])('starts at the same step on all ranks, or not at all: $flags, $opening', async (job) => {
   const { flags, opening, start, hooks, ticks } = job
-  expect(await seen(flags, opening, ['built_before_init'])).toEqual({ start, hooks, built_before_init: ticks })
+  expect(await seen(flags, opening, ['built_before_init'])).toEqual({
+    start,
+    hooks,
+    built_before_init: ticks,
+  })
 })

@@ -185,7 +185,9 @@ seen = {"start": ticks.current[0]}
 for name in sys.argv[2:]:
     jumps, start = divmod(ticks.current[0], JUMP)
     pairs = [divmod(ticks.current[0], JUMP) for _ in globals()[name]()]
-    seen[name] = " ".join(str(tick - start) if at == jumps else "J" * (at - jumps) + str(tick) for at, tick in pairs)
+    seen[name] = " ".join(
+        str(tick - start) if at == jumps else "J" * (at - jumps) + str(tick) for at, tick in pairs
+    )
 seen["hooks"] = len(sys.modules["torch.optim.optimizer"]._global_optimizer_post_hooks)
 with open("ticks-%d.json" % rank, "w") as file:
     json.dump(seen, file)

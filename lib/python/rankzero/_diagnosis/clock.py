@@ -162,7 +162,11 @@ class Clock:
             passes.is_expected = False
 
         # With these options, a parameter may get a gradient on some ranks only.
-        if trainable and ranks == self._world_size and not (model.find_unused_parameters or model.static_graph):
+        if (
+            trainable
+            and ranks == self._world_size
+            and not (model.find_unused_parameters or model.static_graph)
+        ):
             self._add_hook(trainable[0], on_gradient, passes)
         return passes
 
