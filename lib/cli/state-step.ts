@@ -1,4 +1,5 @@
-/** A hidden command that the clients call after they have loaded a state without a step. */
+/** A hidden command that the clients call after they have loaded a state whose step only the ledger knows. */
+import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import { present } from '../base/assert.ts'
 import { monotonicMs, sleep } from '../base/clock.ts'
@@ -29,6 +30,7 @@ export const stateStepCommand = (): Command =>
 
 async function answerFor({ runDir, state, rank }: Flags): Promise<{ step?: number; why?: string }> {
   const saved = present(parseState(state), 'a client passes a state that it has parsed')
+  if (saved.step !== null && !existsSync(runDir)) return { why: `${runDir} does not exist` }
   // The record of a state of the same job may still be on its way.
   for (const until = monotonicMs() + STATE_STEP_MS; ; await sleep(ATTACH_POLL_MS)) {
     let why = 'the ledger does not have that state'

@@ -234,10 +234,11 @@ export class Recorder {
 
   /** After the end, the state has only its time. */
   checkpoint(states: States): string {
-    if (!states.hasPeers) this.#place()
+    if (!states.hasPeers || this.#unplaced?.state.step != null) this.#place()
     const all = [this.#shapes.steps, this.#counted]
     const step = all.reduce((free, steps) => Math.max(free, steps.firstFree(this.#step)), 0)
-    const state = states.next(step, all.some((steps) => !steps.isEmpty), this.#unplaced?.state ?? null)
+    const hasLogged = all.some((steps) => !steps.isEmpty)
+    const state = states.next(step, hasLogged, this.#omitsSteps, this.#unplaced?.state ?? null)
     this.#shapes.bests.lastState = states.last
     if (!this.#ended) this.#between('stateDict', null, () => this.#payload(Kind.checkpoint, { state }))
     return state
@@ -258,15 +259,21 @@ export class Recorder {
 
   /** A step that only the ledger knows is looked up when a call needs it, because that takes a process. */
   continueFrom(state: RunState, states: States): void {
-    this.#unplaced = { state: states.resolve(state), states }
+    const start = states.resolve(state)
+    this.#unplaced = { state: start, states }
     this.marks.forget()
-    if (this.#omitsSteps || this.#unplaced.state.step !== null) this.#place()
+    if (this.#omitsSteps || !states.needsLedger(start)) this.#place()
+    else if (start.step !== null) this.#continueAt(start.step)
   }
 
   #place(): void {
     if (this.#unplaced === null) return
-    this.#step = this.#unplaced.states.stepOf(this.#unplaced.state, this.#step)
+    this.#continueAt(this.#unplaced.states.stepOf(this.#unplaced.state, this.#step))
     this.#unplaced = null
+  }
+
+  #continueAt(step: number): void {
+    this.#step = step
     this.#isContinued = true
     for (const steps of [this.#shapes.steps, this.#counted]) steps.rewind(this.#step)
   }

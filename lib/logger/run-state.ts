@@ -15,6 +15,9 @@ import {
 import { ask } from './selection/attach.ts'
 import { readStatusAside } from './status-file.ts'
 
+/** Each lookup takes a process, and only the lowest rank that logs decides the steps. */
+const LOOKUP_RANKS = 8
+
 export interface StateFacts {
   instance: string
   meeting: string
@@ -54,9 +57,10 @@ export class States {
   /**
    * A rank that has logged nothing cannot say where the others continue.
    * @param step Where its own calls without a step would continue, unless `loaded` has yet to say.
+   * @param hasCounted It has made calls without a step.
    */
-  next(step: number, hasLogged: boolean, loaded: RunState | null): string {
-    const { role, run } = this.#facts
+  next(step: number, hasLogged: boolean, hasCounted: boolean, loaded: RunState | null): string {
+    const { role, run, rank } = this.#facts
     this.last = {
       instance: this.#instance,
       ordinal: (this.last?.ordinal ?? -1) + 1,
@@ -66,6 +70,7 @@ export class States {
       job: this.#job,
       run: run(),
       role,
+      ...(hasLogged && hasCounted && rank > 0 && { rank }),
     }
     if (!hasLogged) this.#silent = loaded ?? { ...this.last, step }
     return formatState(this.last)
@@ -81,9 +86,14 @@ export class States {
     return state.step === null && state.instance === this.#instance ? (this.#silent ?? state) : state
   }
 
-  /** Asks the ledger if it must, and warns unless the answer is certain. `otherwise`: if there is none. */
+  /** Whether this process has to ask the ledger where it continues. */
+  needsLedger(state: RunState): boolean {
+    return state.step === null || this.#facts.rank < Math.min(state.rank ?? 0, LOOKUP_RANKS)
+  }
+
+  /** Asks the ledger if it must, and warns of a guess. `otherwise`: if neither has a step. */
   stepOf(state: RunState, otherwise: number): number {
-    if (state.step !== null) return state.step
+    if (state.step !== null && !this.needsLedger(state)) return state.step
     const { fork, dir, run, rank, warn } = this.#facts
     const runDir = fork !== null && !this.#isOfRun(state) ? fork.dir : join(dir, run() ?? state.run ?? '')
     const words = ['state-step', `--run-dir=${runDir}`, `--state=${formatState(state)}`, `--rank=${rank}`]
@@ -93,6 +103,7 @@ export class States {
     } catch (error) {
       answer = { why: messageOf(error) }
     }
+    if (state.step !== null) return answer.step ?? state.step
     const { step = Math.max(otherwise, 0), why } = answer
     if (why !== undefined) {
       warn(

@@ -1,6 +1,6 @@
 /**
  * The string in `run.stateDict()`, which names one moment of one process. Pure.
- * lib/python/rankzero/_logger/run_state.py is a port. Checkpoints store it, so format 1 never changes.
+ * lib/python/rankzero/_logger/run_state.py is a port. Checkpoints store it, so a format never changes.
  */
 
 /** The only key of a state. */
@@ -25,24 +25,30 @@ export interface RunState {
   /** Null if it was not assigned yet. */
   run: string | null
   role: string
+  /**
+   * Only in format 2: the rank, above 0, that has counted `step` in calls without a step. The aggregator may
+   * have stored those calls at other steps.
+   */
+  rank?: number
 }
 
-const STATE =
-  /^1:([0-9a-f]{16}):(\d{1,16}):(\d{1,16}):(\d{0,16}):(\d{0,16}):([0-9a-f]{8}):([\w.-]{0,128}):(.{1,128})$/
+const FIELDS = /([0-9a-f]{16}):(\d{1,16}):(\d{1,16}):(\d{0,16}):(\d{0,16}):([0-9a-f]{8}):([\w.-]{0,128})/
+const STATE = new RegExp(`^(?:1|2:(\\d{1,10})):${FIELDS.source}:(.{1,128})$`)
 
 export function formatState(state: RunState): string {
-  const { instance, ordinal, time, step, optimizerSteps, job, run, role } = state
-  return [1, instance, ordinal, time, step, optimizerSteps, job, run, role].join(':')
+  const { instance, ordinal, time, step, optimizerSteps, job, run, role, rank } = state
+  const format = rank === undefined ? [1] : [2, rank]
+  return [...format, instance, ordinal, time, step, optimizerSteps, job, run, role].join(':')
 }
 
 /** Tells it from every other state. */
 export const stateId = ({ instance, ordinal }: RunState): string => `${instance}:${ordinal}`
 
-/** Null if it is not a state of this format. */
+/** Null if it is not a state of these formats. */
 export function parseState(text: unknown): RunState | null {
   const match = typeof text === 'string' ? STATE.exec(text) : null
   if (match === null) return null
-  const [, instance = '', ordinal, time, step, optimizerSteps, job = '', run, role = ''] = match
+  const [, rank, instance = '', ordinal, time, step, optimizerSteps, job = '', run, role = ''] = match
   const optional = (digits = ''): number | null =>
     digits === '' ? null : Math.min(Number(digits), Number.MAX_SAFE_INTEGER)
   return {
@@ -54,6 +60,7 @@ export function parseState(text: unknown): RunState | null {
     job,
     run: run || null,
     role,
+    ...(rank !== undefined && { rank: Number(rank) }),
   }
 }
 

@@ -30,7 +30,8 @@ class SentJournal extends FakeJournal {
 
   override commit(layout: number, count: number, step: number, weight: number): void {
     super.commit(layout, count, step, weight)
-    this.sender.log({ loss: this.records.at(-1)!.values[0]! }, step, { time: Date.now() })
+    const value = this.records.at(-1)!.values[0]!
+    this.sender.log(value === 0 ? { val: 0 } : { loss: value }, step, { time: Date.now() })
   }
 
   override payload(kind: Exclude<Kind, typeof Kind.values>, body: object): boolean {
@@ -91,6 +92,7 @@ function* train(
   for (const [name, first = '', second] of commands) {
     vi.setSystemTime((desk.now = Date.now() + 100))
     if (name === 'log') for (let i = 0; i < Number(first); i++) run.log({ loss: Number(second) })
+    if (name === 'eval') for (let i = 0; i < Number(first); i++) run.log({ val: 0 })
     if (name === 'save') saved.set(first, run.stateDict())
     if (name === 'load') run.loadStateDict(saved.get(first)!)
     if (name === 'best') expect(run.summary.best).toEqual({ loss: Number(first) })
@@ -112,7 +114,7 @@ function runJob(ranks: string[], job: number): Desk {
   return desk.drain()
 }
 
-it.for(CASES)('$name', ({ jobs, curve }) => {
-  const rows = finalRows(jobs.map(runJob).at(-1)!)
+it.for(CASES.filter(({ needsMatching }) => needsMatching !== true))('$name', ({ jobs, curve }) => {
+  const rows = finalRows(jobs.map(runJob).at(-1)!).filter(([metric]) => metric === 'loss')
   expect(rows.map(([, step, value]) => `${step}:${value}`).join(' ')).toBe(curve)
 })

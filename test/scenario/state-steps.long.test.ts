@@ -13,6 +13,8 @@ run.define("loss", best="min")
 for name, *words in commands:
     if name == "log":
         for _ in range(int(words[0])): run.log({"loss": int(words[1])})
+    elif name == "eval":
+        for _ in range(int(words[0])): run.log({"val": 0})
     elif name == "save":
         with open(words[0], "w") as file: json.dump(run.state_dict(), file)
     elif name == "load":
@@ -35,6 +37,7 @@ const run = init(commands[0][0] === 'fork' ? { forkFrom: read(commands[0][1]) } 
 run.define('loss', { best: 'min' })
 for (const [name, first, second] of commands) {
   if (name === 'log') for (let i = 0; i < first; i++) run.log({ loss: Number(second) })
+  if (name === 'eval') for (let i = 0; i < first; i++) run.log({ val: 0 })
   if (name === 'save') writeFileSync(first, JSON.stringify(run.stateDict()))
   if (name === 'load') run.loadStateDict(read(first))
   if (name === 'best') assert.deepEqual(run.summary.best, { loss: Number(first) })
@@ -69,6 +72,7 @@ describe.each([
     expect(
       place
         .rows()
+        .filter(({ metric }) => metric === 'loss')
         .map(({ step, value }) => `${step}:${value}`)
         .join(' '),
     ).toBe(curve)

@@ -5,5 +5,8 @@ import { join } from 'node:path'
 export const CASES = JSON.parse(readFileSync(join(import.meta.dirname, 'state-steps.json'), 'utf8')) as {
   name: string
   jobs: string[][]
+  /** Of `loss`. */
   curve: string
+  /** The aggregator has to move calls, which the ledger in memory does not do. */
+  needsMatching?: boolean
 }[]

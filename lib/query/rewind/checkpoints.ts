@@ -12,6 +12,7 @@ import { comesAfter } from '../../state/rewinds/cuts.ts'
 import { STATE_MARGIN_MS } from '../limits.ts'
 import { pendingStep, type Checkpoint, type Mark } from './core-kept.ts'
 import { narrowed, shapesOf, type Scope } from './core-scope.ts'
+import { placePending } from './pending.ts'
 import { batchesIn, readRecords } from './scan.ts'
 
 /** Oldest first. `loads`: what each process has loaded, of which the last state of this run counts. */
@@ -113,6 +114,7 @@ function* findMarks(
   // A clock may have jumped.
   if (from > 1 && new Set(marks.map(({ id }) => id).filter((id) => ids.has(id))).size < found.size)
     marks = yield* readMarks(scope, (from = 1), launches)
+  yield* placePending(scope, marks, from)
   for (const mark of marks) if (ids.has(mark.id)) found.set(mark.id, mark)
   return { marks: marks.sort((a, b) => a.time - b.time), found, from }
 }

@@ -122,8 +122,7 @@ def open_worker(
     else:
         opened._mark_above, opened._mark = before, owner
         diagnosis.join(opened, origin, env)
-        if not identity.pool:
-            diagnosis.join_clock(identity.world_size, env, options["purpose"].is_lazy)
+        diagnosis.join_clock(1 if identity.pool else identity.world_size, env, options["purpose"].is_lazy)
     capture = options["capture"]
     opened._lifecycle.start(bool(capture), capture is None and not is_separate and output.is_automatic(env))
     exit_hooks.watch(opened)
@@ -215,7 +214,7 @@ def _continue_states(run: WorkerRun, meeting: str, request: Mapping[str, Any], f
         run._journal.instance, meeting, run.role, run.rank, run.world_size, run._dir, jobs, parent, at
     ))
     start = parse({KEY: at})
-    if start is not None and start.step is None:
+    if start is not None and run._states.needs_ledger(start):
         run._unplaced = start
     run._optimizer_steps = found.continuation.get("optimizerSteps")
     if is_fork:

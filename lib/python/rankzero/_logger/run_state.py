@@ -19,8 +19,11 @@ KEY = "rankzero"
 INSTANCE_CHARS = 16
 JOB_CHARS = 8
 PATTERN = (
-    r"1:([0-9a-f]{16}):(\d{1,16}):(\d{1,16}):(\d{0,16}):(\d{0,16}):([0-9a-f]{8}):([\w.-]{0,128}):(.{1,128})"
+    r"(?:1|2:(\d{1,10})):"
+    r"([0-9a-f]{16}):(\d{1,16}):(\d{1,16}):(\d{0,16}):(\d{0,16}):([0-9a-f]{8}):([\w.-]{0,128}):(.{1,128})"
 )
+LOOKUP_RANKS = 8
+"""Each lookup takes a process, and only the lowest rank that logs decides the steps."""
 
 
 class RunState(NamedTuple):
@@ -32,9 +35,12 @@ class RunState(NamedTuple):
     job: str
     run: Optional[str]
     role: str
+    rank: Optional[int] = None
+    """The rank, above 0, that has counted `step`. Its calls may be stored at other steps."""
 
     def __str__(self) -> str:
-        return ":".join("" if field is None else str(field) for field in (1, *self))
+        fields = (*((1,) if self.rank is None else (2, self.rank)), *self[:-1])
+        return ":".join("" if field is None else str(field) for field in fields)
 
 
 def parse(state: Any) -> Optional[RunState]:
@@ -43,9 +49,10 @@ def parse(state: Any) -> Optional[RunState]:
     match = re.fullmatch(PATTERN, text, re.ASCII) if isinstance(text, str) else None
     if match is None:
         return None
-    instance, ordinal, time, step, optimizer_steps, job, run, role = match.groups()
+    rank, instance, ordinal, time, step, optimizer_steps, job, run, role = match.groups()
     steps = (min(int(digits), STEP_MAX) if digits else None for digits in (step, optimizer_steps))
-    return RunState(instance, int(ordinal), int(time), next(steps), next(steps), job, run or None, role)
+    state = RunState(instance, int(ordinal), int(time), next(steps), next(steps), job, run or None, role)
+    return state if rank is None else state._replace(rank=int(rank))
 
 
 class Place(NamedTuple):
@@ -78,6 +85,7 @@ class States:
         self,
         step: int,
         has_logged: bool,
+        has_counted: bool,
         loaded: Optional[RunState],
         optimizer_steps: Optional[int],
         run: Optional[str],
@@ -85,6 +93,7 @@ class States:
         """A rank that has logged nothing cannot say where the others continue.
 
         `step`: where its own calls without a step would continue, unless `loaded` has yet to say.
+        `has_counted`: whether it has made such calls.
         """
         state = RunState(
             self._instance,
@@ -98,7 +107,7 @@ class States:
         )
         self._taken += 1
         if has_logged or self._place.world_size == 1:
-            return state
+            return state._replace(rank=self._place.rank) if has_counted and self._place.rank > 0 else state
         self._silent = loaded or state
         return state._replace(step=None)
 
@@ -112,11 +121,15 @@ class States:
         """The state whose step applies."""
         return (self._silent or state) if state.step is None and state.instance == self._instance else state
 
+    def needs_ledger(self, state: RunState) -> bool:
+        """Whether this process has to ask the ledger where it continues."""
+        return state.step is None or self._place.rank < min(state.rank or 0, LOOKUP_RANKS)
+
     def step_of(
         self, state: RunState, run: Optional[str], otherwise: int, warn: Callable[[str], None]
     ) -> int:
-        """Asks the ledger if it must, and warns unless the answer is certain."""
-        if state.step is not None:
+        """Asks the ledger if it must, and warns of a guess. `otherwise`: if neither has a step."""
+        if state.step is not None and not self.needs_ledger(state):
             return state.step
         place = self._place
         directory = os.path.join(place.directory, run or state.run or "")
@@ -127,6 +140,8 @@ class States:
             answer = ask(os.environ, ["state-step", *words])
         except RankzeroError as error:
             answer = {"why": error.message}
+        if state.step is not None:
+            return int(answer.get("step", state.step))
         step = int(answer.get("step", max(otherwise, 0)))
         if "why" in answer:
             warn(

@@ -368,21 +368,25 @@ class WorkerRun(Run, RunState):
     def _place(self) -> None:
         state, self._unplaced = self._unplaced, None
         if state is not None:
-            step = self._states.step_of(state, self._known_id(), self._step, self._recorder.refusals.warn)
-            self._go_back(step, ["*"])
-            self._is_continued = True
+            warn = self._recorder.refusals.warn
+            self._continue_at(self._states.step_of(state, self._known_id(), self._step, warn))
+
+    def _continue_at(self, step: int) -> None:
+        self._go_back(step, ["*"])
+        self._is_continued = True
 
     @_fork_aware
     def state_dict(self) -> Dict[str, str]:
         autolog = self._lifecycle.autolog
         with self._recorder.lock:
-            if self.world_size == 1:
+            if self.world_size == 1 or (self._unplaced is not None and self._unplaced.step is not None):
                 self._place()
             metrics, counts = self._shapes.steps, self._attachments.steps
             step = max(0, metrics.first_free(self._step, AUTOMATIC), counts.first_free(self._step))
             count = self._optimizer_steps if autolog is None else autolog.count(self)
             has_logged = metrics.has_any(AUTOMATIC) or counts.has_any()
-            taken = self._states.next(step, has_logged, self._unplaced, count, self._known_id())
+            has_counted = self._omits_steps or self._marked_step != NO_STEP
+            taken = self._states.next(step, has_logged, has_counted, self._unplaced, count, self._known_id())
             self._shapes.bests.last_state = taken
         state = {run_state.KEY: str(taken)}
         self._extend_state(state)
@@ -417,12 +421,14 @@ class WorkerRun(Run, RunState):
                 self._pending.settle()
             if is_own:
                 self._shapes.bests.rewind_to(state)
-                self._unplaced = self._states.resolve(state)
+                self._unplaced = start = self._states.resolve(state)
                 self._named_step = self._marked_step = NO_STEP
                 # Looking up a step in the ledger takes a process, so it waits until a call needs it.
-                if self._omits_steps or self._unplaced.step is not None:
+                if self._omits_steps or not self._states.needs_ledger(start):
                     self._place()
                 else:
+                    if start.step is not None:
+                        self._continue_at(start.step)
                     self._known = {}  # The fast paths would skip `_settle`. The next call restores them.
             return self._recorder.payload(Kind.resume, {"state": str(state)})
 
