@@ -15,9 +15,11 @@ interface Queued {
   done: () => void
 }
 
+const UNHURRIED_NOTES = ['seal', 'outbox', 'summary', 'totals', 'waiting']
+
 /** Nothing but memory waits for these. A join, an end or a barrier holds up a process. */
 export const mayWait = (draft: EntryDraft | null): boolean =>
-  draft !== null && (draft.type === 'batch' || ['seal', 'outbox', 'summary', 'totals'].includes(draft.kind))
+  draft !== null && (draft.type === 'batch' || UNHURRIED_NOTES.includes(draft.kind))
 
 function entryOf(draft: EntryDraft, pos: number): Entry {
   if (draft.type !== 'batch') return { ...draft, pos }

@@ -21,6 +21,7 @@ import {
 import type { Answers } from './artifacts/answers.ts'
 import type { Committer } from './commit.ts'
 import { admit } from './core-admit.ts'
+import type { MatchQueues } from './matching/match-queues.ts'
 import { Agents } from './status/core-agents.ts'
 import { Apart } from './selection/core-apart.ts'
 import type { Diagnosis } from './status/diagnosis.ts'
@@ -52,6 +53,8 @@ export interface Served {
   state: () => string
   /** Absent for a relay's copy of a run, which gets a fork's history from the topic. */
   forking?: Forking | undefined
+  /** Absent for a relay's copy of a run, whose calls are matched already. */
+  matching?: MatchQueues | undefined
   /** Absent if diagnosis is turned off. */
   diagnosis?: Diagnosis | undefined
   files?: NodeFiles
@@ -188,6 +191,7 @@ export class Intake {
     const refused = new Map<string, string>()
     const told = hello.instances.map(({ origin }) => origin)
     const origins = this.apart?.take(told) ?? told
+    served.matching?.announced(origins, now)
     for (const [i, { first, ledger, layouts, rank, legacy, ...clocks }] of hello.instances.entries()) {
       const origin = origins[i]!
       const why = this.whyNot(origin)
@@ -259,19 +263,19 @@ export class Intake {
     const data = Uint8Array.prototype.slice.call(blob)
     const decoded = decodeBatch(data)
     const { instance, firstSeq, lastSeq } = decoded
-    const { forking } = this.served
+    const { forking, matching } = this.served
     if (this.served.open()) forking?.inspect(decoded)
     if (forking?.isCopying === true) return forking.hold(data.length, () => this.batch(data, now, reply))
     if (!this.place(instance, firstSeq, lastSeq, reply)) return
-    this.committer.push(
-      { type: 'batch', instance, firstSeq, lastSeq, data, at: now },
-      () => reply('ACK', { instance, seq: this.state.acked(instance) }),
-      decoded,
-    )
+    const acknowledge = (): void => reply('ACK', { instance, seq: this.state.acked(instance) })
+    const member = this.state.roster.get(instance)
+    if (matching && member) return matching.batch(member, data, decoded, now, acknowledge)
+    this.committer.push({ type: 'batch', instance, firstSeq, lastSeq, data, at: now }, acknowledge, decoded)
   }
 
   private skip(skip: Skip, now: number, reply: Reply): void {
     if (!this.place(skip.instance, skip.from, skip.to, reply)) return
+    this.served.matching?.release(this.state.roster.get(skip.instance), now)
     this.committer.push({ type: 'note', kind: 'skip', body: skip, at: now }, () =>
       reply('ACK', { instance: skip.instance, seq: this.state.acked(skip.instance) }),
     )
@@ -289,6 +293,7 @@ export class Intake {
     if ((this.ending.has(instance) || isOver(known)) && !isBetter) return this.committer.barrier(done)
     if (!this.takes(known)) return
     if (end.seq > this.cursor(instance)) return reply('ACK', { instance, seq: this.state.acked(instance) })
+    if (this.served.matching?.holdEnd(known, end, now, done) === true) return
     this.ending.add(instance)
     this.committer.push({ type: 'note', kind: 'ended', body: end, at: now }, () => {
       // From here on, the state has the answer.

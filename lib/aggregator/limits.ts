@@ -110,3 +110,21 @@ export const [BACKLOG_VERSIONS, BACKLOG_MS] = [3, 10_000]
 export const [MISSING_FILES_AT_ONCE, SCAN_ENTRIES_AT_ONCE] = [256, 64]
 /** Characters of artifact calls in a WELCOME, which must cross a slow link before the agent's timeout. */
 export const UNSTORED_CHARS_MAX = 512 * 1024
+/** A call without a step waits this long (ms) for records that are on their way: several flush intervals. */
+export const MATCH_SHORT_MS = 2000
+/** … for a rank that has shown no sign of making it. This is below the deadline of a row. */
+export const MATCH_DOUBT_MS = 8000
+/** … and for a rank that is expected to make it, such as one that evaluates or saves a checkpoint. */
+export const MATCH_LONG_MS = 300_000
+/** A waiting frame is written to the ledger after this time (ms): two flushes, but before agents spool. */
+export const MATCH_UNSTORED_MS = 500
+/** … or once a process has so many waiting bytes, well below what its agent may have in flight. */
+export const MATCH_UNSTORED_BYTES = 64 * 1024
+/** Beyond so many waiting bytes of all processes, the longest waits end. */
+export const MATCH_WAITING_BYTES_MAX = 128 * MiB
+/** Timeouts of waiting frames are checked this often (ms). */
+export const MATCH_POLL_MS = 100
+/** The first calls of a process do not show yet which of its names are optional or rare. */
+export const MATCH_FIRST_CALLS = 64
+/** Rows that are remembered as taken by a call that the lowest rank did not make. */
+export const MATCH_CLAIMS_MAX = 4096

@@ -15,6 +15,7 @@ import { Answers } from './artifacts/answers.ts'
 import { Diagnosis, withoutDiagnosis } from './status/diagnosis.ts'
 import { displacedDirectory } from './storage/displaced.ts'
 import { Forking } from './storage/forking.ts'
+import { MatchQueues } from './matching/match-queues.ts'
 import { overwriteCounter, rewinder, summarizer, type LedgerTask } from './storage/ledger-tasks.ts'
 import { differentNames, overruledMetadata, redactions, refusedKey } from './status/metadata-notices.ts'
 import type { AggregatorOptions } from './options.ts'
@@ -29,6 +30,7 @@ import { Versions } from './artifacts/versions.ts'
 export class Parts {
   // The parts that the intake or the status also use directly.
   readonly forking: Forking | undefined
+  readonly matching: MatchQueues | undefined
   readonly diagnosis: Diagnosis | undefined
   readonly rewinder: LedgerTask
   readonly versions: Versions
@@ -52,9 +54,11 @@ export class Parts {
     this.answers = new Answers(context, this.versions)
     this.stops = new Stops(context)
     this.rewinder = rewinder(context, history)
-    // A relay's copy of a run gets a fork's history from the topic.
-    if (options.time == null)
+    // A relay's copy of a run gets a fork's history, and matched calls, from the topic.
+    if (options.time == null) {
       this.forking = new Forking({ run, dir, state, clock }, committer, report, history)
+      this.matching = new MatchQueues(context)
+    }
     if (diagnosis) this.diagnosis = new Diagnosis({ ...context, onHang, onNan })
     const { afterEnd: lastPass, ...index } = isGuestDir(dir)
       ? { afterEnd: async () => {} }
@@ -62,6 +66,7 @@ export class Parts {
     context.files.onStored = () => this.versions.retry()
     this.#all = [
       options.closing ? {} : displacedDirectory(context, (one) => this.#announcer?.tell([one], clock())),
+      this.matching ?? {},
       // Rewinds are resolved before the last rows close, which is earlier than `finish`.
       { tick: (isEnding) => this.rewinder.tick(isEnding), close: () => this.rewinder.close() },
       this.diagnosis ?? withoutDiagnosis(onNan),
@@ -71,7 +76,7 @@ export class Parts {
       replacementNotices(state, uploader ? run : dir),
       overwriteCounter(context),
       overwriteNotices(state, uploader ? run : dir),
-      new RowChecks(context),
+      new RowChecks(context, (firstMember) => this.matching?.reports(firstMember) ?? []),
       rowWarningNotices(state, uploader ? run : dir),
       differentNames(state),
       overruledMetadata(state, context.session),

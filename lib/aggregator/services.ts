@@ -60,6 +60,7 @@ export function withServices(open: OpenRun): ServedRun {
       answers: parts.answers,
       stops: parts.stops,
       forking: parts.forking,
+      matching: parts.matching,
       diagnosis: parts.diagnosis,
       key: () => session.last.key,
       state: () => session.state,

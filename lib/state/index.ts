@@ -8,7 +8,7 @@
  */
 import { messageOf, RankzeroError } from '../base/errors.ts'
 import { WORLD_SIZE_MAX } from '../base/limits.ts'
-import { AMEND_AFTER_MS, AMEND_ROWS_MAX, DAMAGES_MAX, SEAL_STEPS_MAX } from './limits.ts'
+import { AMEND_AFTER_MS, AMEND_ROWS_MAX, DAMAGES_MAX } from './limits.ts'
 import { Kind, type Origin } from '../record/index.ts'
 import type { LoggedNonfinite } from '../record/nonfinite.ts'
 import type { HealthStatus, MetricStatus, NodeStatus, ParamStatus } from '../record/run-status.ts'
@@ -16,9 +16,11 @@ import { Alerts } from './metadata/alerts.ts'
 import { Archives } from './membership/archive.ts'
 import { isOtherTraining } from './membership/restarts.ts'
 import { Artifacts } from './metadata/artifacts.ts'
-import { keepBest, withBest } from './rows/best.ts'
+import { closeRows } from './rows/close-rows.ts'
 import { admit } from './accounting/admission.ts'
 import { booksOf } from './accounting/books.ts'
+import { dropFinishedCalls, newCallLogs, takeCalls } from './calls/call-logs.ts'
+import { addWaiting, dropStoredWaiting, durableSeq } from './calls/waiting.ts'
 import { applyNote, newStanding, type Standing } from './accounting/delivered.ts'
 import { EventLog } from './metadata/event-log.ts'
 import { Findings } from './metadata/findings.ts'
@@ -29,7 +31,6 @@ import { familiesOf } from './metric-ranges.ts'
 import { Metrics } from './metrics.ts'
 import { isOver, type Family, type Member } from './model.ts'
 import { applySkip, noteLast, noteStored } from './membership/last-record.ts'
-import { keepNewest } from './rows/newest.ts'
 import { Params } from './metadata/params.ts'
 import { takeCometFacts } from './comet-facts.ts'
 import { jsonOf, sumOf } from './payload.ts'
@@ -91,6 +92,7 @@ export class State {
   readonly roster = new Members()
   readonly archives = new Archives(this.roster)
   readonly artifacts = new Artifacts(this.roster)
+  readonly calls = newCallLogs()
   readonly savedSteps = new SavedSteps()
   /** Absent until the Comet drop-in has joined. Null: the run began without labels, so it ignores them. */
   declare comet?: CometView | null
@@ -146,6 +148,7 @@ export class State {
       case 'cut': return this.cut(body)
       case 'skip': return applySkip(this.roster, body)
       case 'ended': return this.ended(body)
+      case 'waiting': return addWaiting(this.roster, body, entry.pos)
       case 'seal': return this.seal(body, entry.at)
       case 'amend': return this.amend(entry.at)
       case 'outbox': return applyNote(this.standing((body as Notes['outbox']).backend), body)
@@ -254,7 +257,7 @@ export class State {
   }
 
   acked(instance: string): number {
-    return this.roster.get(instance)?.unpack().acked ?? 0
+    return durableSeq(this.roster.get(instance))
   }
 
   worldSize(): number {
@@ -358,6 +361,7 @@ export class State {
 
   private runEnded({ endedAt }: Notes['session'], at: number): void {
     this.present.ended()
+    dropFinishedCalls(this.calls, this.roster.list)
     const members = this.roster.list.length
     this.roster.ends.push({ at: typeof endedAt === 'number' ? endedAt : at, members })
   }
@@ -407,6 +411,7 @@ export class State {
       pos: this.pos, launches: timeline.launches, open: () => this.merge.openPoints(catalogue.shapes),
       hasAside: this.aside.length > 0, sizes: this.options.archiveSizes,
     })
+    dropFinishedCalls(this.calls, this.roster.list)
     this.packArchives()
   }
 
@@ -449,8 +454,10 @@ export class State {
     const from = details.acked + 1
     const batch = decoded ?? this.read(entry)
     const points = admit(member, entry, batch)
+    dropStoredWaiting(member)
     if (batch === null) return
     this.payloads(member, batch, from)
+    takeCalls(this.calls, member, batch, from)
     noteLast(member, batch)
     if (member.launch !== null) member.launch.span = null
     noteStored(this.roster, member, entry.pos, batch)
@@ -543,6 +550,7 @@ export class State {
     // The last known counters of a vanished instance give way to what its agent says later.
     if (member === undefined || isOver(member)) return
     member.edit().ended = body
+    dropStoredWaiting(member)
     if (member.state === 'live') member.state = 'ended'
     if (member.rank !== null) renewCurrent(member.rank)
     this.timeline.ended(member, this.surroundings())
@@ -560,32 +568,8 @@ export class State {
     this.stream?.amend(at, passes)
   }
 
-  private seal({ groups }: SealBody, at: number): void {
-    for (const { metrics, steps } of groups) {
-      const families = familiesOf(this.catalogue, metrics)
-      // Runs ascend, so the last one holds the highest step.
-      const [start, stride, count] = steps.at(-1) ?? [-1, 1, 1]
-      const top = start + stride * (count - 1)
-      const claimed = steps.reduce((sum, [, , each]) => sum + each, 0)
-      if (!(claimed <= SEAL_STEPS_MAX)) throw new Error('it seals too many steps')
-      for (const family of families) {
-        // After a rewind, the highest row may have no values left.
-        const isTopVoid = family.cuts !== null && this.merge.holders(family, top).length === 0
-        keepNewest(family, top, this.merge)
-        const wanted = withBest(this.catalogue, family)
-        for (const [start, stride, count] of steps) {
-          for (let i = 0; i < count; i++) {
-            if (isTopVoid) keepNewest(family, start + stride * i, this.merge)
-            if (wanted.length > 0) keepBest(wanted, start + stride * i, this.catalogue, this.merge)
-            const passes = this.merge.sealPasses(family, start + stride * i, at)
-            this.stream?.seal(family, start + stride * i, at, passes)
-            this.merge.seal(family, start + stride * i)
-            if (family.restored?.has(start + stride * i) !== true) continue
-            family.amended.add(start + stride * i)
-            this.rewound(family, start + stride * i)
-          }
-        }
-      }
-    }
+  private seal(body: SealBody, at: number): void {
+    const { catalogue, merge, stream, rewound } = this
+    closeRows(body, at, { catalogue, merge, stream, rewound })
   }
 }

@@ -80,3 +80,14 @@ export const ARCHIVE_SIZES = { keptLaunches: 2, keptProcesses: 1024, least: 256 
 export const ARCHIVED_FAILURES_MAX = 3
 /** Values that wait to reach Comet after another one of their step. Each takes about 1 KB. */
 export const OPEN_REPEATS_MAX = 50_000
+/** Sets of metric names that a process can have matched, and again as many names of histograms and files. */
+export const CALL_KINDS_MAX = 1024
+/** Combinations of optional keys that are told apart for one call. Matching visits each of them. */
+export const OPTIONAL_KINDS_MAX = 16
+/**
+ * Runs of evenly spaced calls that are remembered of rank 0, and of all other ranks together. A loop takes a
+ * few per epoch, or one per step if it logs at random. They bound how far a rank can fall behind.
+ */
+export const CALL_RUNS_MAX = 32_768
+/** … and at least so many for each kind of call of a process. */
+export const CALL_RUNS_MIN = 16

@@ -13,6 +13,7 @@ import { greatest, least } from '../base/extremes.ts'
 import type { Best, Origin } from '../record/index.ts'
 import type { Follows, RunState } from '../record/run-state.ts'
 import type { BlockTable, Linked } from './rows/block-table.ts'
+import type { WaitingEntry } from './calls/waiting.ts'
 import type { Pace } from './membership/pace.ts'
 import type { Sample, View } from './rows/reduce.ts'
 import type { StepSet } from './steps.ts'
@@ -210,6 +211,8 @@ export interface Details {
   loggedAt: number
   /** Batches that are durable and acknowledged, and merge when its verdict and its launch are known. */
   held: Held[]
+  /** Its frames that wait for a lower rank. Absent if there are none. */
+  waiting?: WaitingEntry[]
   lastStep: number | null
   textLines: number
   badWeights: number

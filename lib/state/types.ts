@@ -10,6 +10,7 @@ import type { RunEvent } from '../record/run-event.ts'
 import type { ForkStatus, Overwritten, RowProblem } from '../record/run-status.ts'
 import type { Batch } from '../wire/index.ts'
 import type { OutboxNote } from './accounting/delivered.ts'
+import type { WaitingBody } from './calls/waiting.ts'
 import type { Run } from './steps.ts'
 
 export type { Batch, Entry, Row }
@@ -61,6 +62,8 @@ export interface Notes {
   cut: CutBody
   skip: { instance: InstanceId; from: number; to: number; points: LostPoints; cause: string }
   ended: EndedBody
+  /** A frame whose calls without a step cannot be matched yet. */
+  waiting: WaitingBody
   seal: SealBody
   /** The sealed rows that late points changed since the last such note go to the backends anew. */
   amend: Record<string, never>

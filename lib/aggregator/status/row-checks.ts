@@ -17,6 +17,7 @@ export class RowChecks implements Part {
   readonly #options: TaskOptions
   readonly #firstMember: number
   readonly #task: LedgerTask
+  readonly #finalReports: (firstMember: number) => RowReport[]
   #checkedAt: number
   /** How many records each contested family had when its values were last read. */
   readonly #readRecords = new Map<Family, number>()
@@ -24,7 +25,9 @@ export class RowChecks implements Part {
   #reports: RowReport[] = []
   #unread: Metric[] = []
 
-  constructor(options: TaskOptions) {
+  /** @param finalReports What else is known at the end, of the processes from this index on. */
+  constructor(options: TaskOptions, finalReports: (firstMember: number) => RowReport[] = () => []) {
+    this.#finalReports = finalReports
     this.#options = options
     this.#firstMember = firstMemberOf(options.state)
     this.#checkedAt = options.clock()
@@ -57,6 +60,7 @@ export class RowChecks implements Part {
     const members = state.roster.recent.filter(({ index }) => index >= this.#firstMember)
     this.#checkedAt = clock()
     this.#checkChildren(members, isFinal)
+    if (isFinal) this.#reports = this.#finalReports(this.#firstMember)
   }
 
   /** Values that were equal so far are read again when their number has doubled, and at the end. */

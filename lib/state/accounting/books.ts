@@ -36,7 +36,7 @@ function logging(member: Member, aside: boolean): Logging {
   const lost = Math.max(details.lostInBand, ended?.lost ?? 0) + details.lostSkipped
   const known = admitted + lost
   if (ended === null) {
-    const logged = Math.max(known, soft?.logged ?? 0)
+    const logged = Math.max(lost + (details.waiting?.at(-1)?.admitted ?? admitted), known, soft?.logged ?? 0)
     return { logged, lost, pending: logged - known, missing: 0, estimated: true }
   }
   const counted = Math.max(ended.logged, Number(details.end?.logged ?? 0))

@@ -1,0 +1,166 @@
+/** What the matcher knows of one process beyond its log of calls. None of it outlives the aggregator. Pure. */
+import { valueAt } from '../../base/assert.ts'
+import { tickOf } from '../../record/call-mark.ts'
+import { includes, type CallKind, type CallLog, type NamesOf } from '../../state/calls/call-logs.ts'
+import type { PayloadCall, ValuesCall } from '../../state/calls/marked-calls.ts'
+import { CALL_KINDS_MAX } from '../../state/limits.ts'
+import type { Member } from '../../state/model.ts'
+import { MATCH_FIRST_CALLS } from '../limits.ts'
+import { overlap, pairOf, type Pair } from './core-pairs.ts'
+
+/** A pair, and how many kinds of either process it takes into account. */
+interface KnownPair {
+  pair: Pair | null
+  mine: number
+  theirs: number
+}
+
+interface Relation {
+  pairs: Map<CallKind, KnownPair>
+  /** The two most frequent calls that both make, and the numbers of calls and kinds when they were chosen. */
+  beats: Pair[]
+  calls: number
+  kinds: number
+}
+
+/** A process needs one leader for each pipeline stage, and others only for a moment. */
+const RELATIONS_MAX = 16
+
+export class Caller {
+  readonly member: Member
+  readonly log: CallLog
+  readonly namesOf: NamesOf
+  /** Its last call that took the step of a leader, or of its script. */
+  anchor: { step: number; tick: number } | null
+  /** The leader of that call. */
+  pacer: Caller | null = null
+  /** The step that its last call got, and its last values that are in a row. */
+  previousStep: number
+  previousValues: ValuesCall | null = null
+  /** A long wait has timed out, and no partner has been found since. */
+  isImpatient = false
+  /** Its script has passed a step since its last call without one. */
+  namesSteps = false
+  /** It has reported a loss that the ledger may not have yet. */
+  reportsLoss = false
+  /** The highest tick that has arrived, also in calls that still wait. */
+  seenTick: number
+  /** For a leader: the rows that surplus calls of other ranks have taken, with the anchors of those calls. */
+  claims: Map<string, number> | null = null
+  readonly #seen = new Map<CallKind, number>()
+  readonly #relations = new Map<Caller, Relation>()
+  readonly #commonNames = new Map<CallKind, { names: string[]; kinds: number }>()
+  /** Common names whose value has repeated, such as `epoch`. They label a call, and measure nothing. */
+  readonly #labels = new Set<string>()
+  readonly #columns = new Map<number, ReadonlyMap<string, number>>()
+  #lastSeen: ValuesCall | null = null
+
+  constructor(member: Member, log: CallLog, namesOf: NamesOf) {
+    this.member = member
+    this.log = log
+    this.namesOf = namesOf
+    this.anchor = log.step < 0 ? null : { step: log.step, tick: log.tick }
+    this.previousStep = log.step
+    this.seenTick = log.tick
+    for (const kind of log.kinds) this.#seen.set(kind, kind.places.length)
+  }
+
+  /** Without a clock, its calls can then no longer be counted. */
+  get hasLost(): boolean {
+    const { lostInBand, skips } = this.member.unpack()
+    return this.reportsLoss || lostInBand + skips > 0
+  }
+
+  /** Call it when a call arrives, which may be long before it is matched. */
+  see(call: ValuesCall | PayloadCall, kind: CallKind): void {
+    this.#seen.set(kind, (this.#seen.get(kind) ?? 0) + 1)
+    this.seenTick = Math.max(this.seenTick, tickOf(call.mark))
+    if (call.type !== 'values') return
+    for (const name of this.log.hasDrifted ? [] : this.commonMeasures(kind))
+      if (this.repeats(name, this.#lastSeen, call)) this.#labels.add(name)
+    this.#lastSeen = call
+  }
+
+  /** How many calls of these kinds have arrived. */
+  seen(kinds: readonly CallKind[]): number {
+    let calls = 0
+    for (const kind of kinds) calls += this.#seen.get(kind) ?? 0
+    return calls
+  }
+
+  /** Whether both calls have the same value under this name. */
+  repeats(name: string, earlier: ValuesCall | null, call: ValuesCall): boolean {
+    const valueIn = ({ group, index }: ValuesCall): number => {
+      const column = this.#columnsOf(group.layout).get(name) ?? -1
+      return column < 0 || column >= group.width ? NaN : valueAt(group.values, column * group.count + index)
+    }
+    return earlier !== null && valueIn(earlier) === valueIn(call)
+  }
+
+  /** The names that a kind has in common with different calls, as `loss` is in the calls of several tasks. */
+  commonMeasures(kind: CallKind): readonly string[] {
+    const { kinds } = this.log
+    if (kinds.length === 1) return []
+    const known = this.#commonNames.get(kind) ?? { names: [], kinds: 0 }
+    if (known.kinds === 0) this.#commonNames.set(kind, known)
+    for (; known.kinds < kinds.length; known.kinds++) {
+      const { names } = kinds[known.kinds] ?? kind
+      if (includes(names, kind.names) || includes(kind.names, names) || overlap(names, kind.names) === 0)
+        continue
+      known.names = [...new Set([...known.names, ...[...kind.names].filter((name) => names.has(name))])]
+    }
+    return known.names.length === 0 ? known.names : known.names.filter((name) => !this.#labels.has(name))
+  }
+
+  /** Null if the leader has made no such call. */
+  pairWith(leader: Caller, kind: CallKind): Pair | null {
+    const { pairs } = this.#relationTo(leader)
+    const [mine, theirs] = [this.log.kinds, leader.log.kinds]
+    const known = pairs.get(kind)
+    if (known?.mine === mine.length && known.theirs === theirs.length) return known.pair
+    const isAffected =
+      known === undefined ||
+      [...mine.slice(known.mine), ...theirs.slice(known.theirs)].some(
+        ({ names }) => overlap(names, kind.names) > 0,
+      )
+    const pair = isAffected ? pairOf(kind, this.log, leader.log) : known.pair
+    if (pair?.isPartial === true) pair.isIgnored ||= known?.pair?.isIgnored === true
+    pairs.set(kind, { pair, mine: mine.length, theirs: theirs.length })
+    return pair
+  }
+
+  /** The most frequent call that both make, other than `kind`. */
+  beatWith(leader: Caller, kind: CallKind): Pair | null {
+    const { kinds, ticks } = this.log
+    if (kinds.length === 1) return null
+    const relation = this.#relationTo(leader)
+    const allKinds = kinds.length + leader.log.kinds.length
+    // Choosing visits every kind, so it is repeated only after as many calls.
+    const isStale = ticks.length < MATCH_FIRST_CALLS || ticks.length - relation.calls >= 8 * kinds.length
+    if (isStale || relation.kinds !== allKinds) {
+      const pairs = kinds.flatMap((one) => {
+        const pair = this.pairWith(leader, one)
+        return pair?.mine[0] === one && !pair.isIgnored ? { pair, calls: this.seen(pair.mine) } : []
+      })
+      const beats = pairs.sort((a, b) => b.calls - a.calls).slice(0, 2)
+      Object.assign(relation, { beats: beats.map(({ pair }) => pair), calls: ticks.length, kinds: allKinds })
+    }
+    return relation.beats.find(({ mine }) => !mine.includes(kind)) ?? null
+  }
+
+  #columnsOf(layout: number): ReadonlyMap<string, number> {
+    const columns = this.#columns.get(layout) ?? new Map(this.namesOf(layout)?.map((name, at) => [name, at]))
+    if (this.#columns.size < CALL_KINDS_MAX) this.#columns.set(layout, columns)
+    return columns
+  }
+
+  #relationTo(leader: Caller): Relation {
+    let relation = this.#relations.get(leader)
+    if (relation === undefined) {
+      if (this.#relations.size >= RELATIONS_MAX) this.#relations.clear()
+      relation = { pairs: new Map(), beats: [], calls: 0, kinds: 0 }
+      this.#relations.set(leader, relation)
+    }
+    return relation
+  }
+}

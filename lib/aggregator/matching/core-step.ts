@@ -1,0 +1,203 @@
+/**
+ * Decides the step of one call that passed none, or what it has to wait for. Pure.
+ *
+ * docs/contributing/merging.md#calls-without-a-step has the rules.
+ */
+import { Placement, placementOf } from '../../record/call-mark.ts'
+import { NO_ROW, type CallKind } from '../../state/calls/call-logs.ts'
+import type { PayloadCall, ValuesCall } from '../../state/calls/marked-calls.ts'
+import { MATCH_DOUBT_MS, MATCH_FIRST_CALLS, MATCH_LONG_MS, MATCH_SHORT_MS } from '../limits.ts'
+import type { Caller } from './core-caller.ts'
+import {
+  lastStepOf,
+  partnerOf,
+  tickAtStep,
+  totalOf,
+  variantsOf,
+  type Pair,
+  type Partner,
+} from './core-pairs.ts'
+import { surplusStep } from './core-surplus.ts'
+
+export interface Question {
+  caller: Caller
+  call: ValuesCall | PayloadCall
+  kind: CallKind
+  tick: number
+  /** How long the call has waited. Infinity: it must be decided now. */
+  waitedMs: number
+  /** Nothing more will come from the process. */
+  isComplete: boolean
+}
+
+export interface Wait {
+  /** A call of this process, or its end, may end the wait early. */
+  leader: Caller | null
+  /** The longest time that the call may have waited in all. */
+  ms: number
+}
+
+/** A step, NO_ROW, or a wait. */
+export type Answer = number | Wait
+
+/** The lower ranks of a process. */
+export interface Leaders {
+  /** The next one above the rank `after` that makes such a call. */
+  next(caller: Caller, kind: CallKind, after: number): [Caller, Pair] | null
+  haveAllEnded(caller: Caller): boolean
+}
+
+export const rankOf = ({ member }: Caller): number => member.unpack().origin.rank
+
+/** The script passes steps in other calls, and this one usually shares them. */
+export const isMostlyPinned = ({ pinned, places }: CallKind): boolean =>
+  pinned > 1 && 2 * pinned > places.length
+
+export function stepOf(question: Question, leaders: Leaders): Answer {
+  const { caller, call, kind } = question
+  if (isMostlyPinned(kind)) return call.step
+  if (caller.member.launch === null) return waitFor(question, null, MATCH_DOUBT_MS) ?? call.step
+  let curveEnd: number | null = null
+  for (let next = leaders.next(caller, kind, -1); next; next = leaders.next(caller, kind, rankOf(next[0]))) {
+    const [leader, pair] = next
+    const wait = pair.isPartial && totalOf(pair.mine) === 0 ? waitForNewNames(question, leaders) : null
+    const answer = wait ?? follow(question, leader, pair)
+    if (answer === 'ended') curveEnd = Math.max(curveEnd ?? -1, lastStepOf(pair.theirs))
+    else if (answer !== 'ignored') return answer
+  }
+  if (curveEnd !== null) return continueCurve(question, curveEnd)
+  const isNew = kind.places.length === 0 && totalOf(variantsOf(kind, caller.log)) === 0
+  const wait = isNew ? waitForNewNames(question, leaders) : null
+  if (wait !== null) return wait
+  if (isAttached(call)) return attachedStep(caller, call)
+  // An ignored leader may have moved its first calls.
+  return caller.log.hasDrifted && kind.pinned === 0 ? Math.max(call.step, kind.lastStep + 1) : call.step
+}
+
+export const isAttached = ({ mark }: Question['call']): boolean => placementOf(mark) === Placement.attached
+
+/** A file or histogram that shares the step of the previous call moves with that call. */
+export const attachedStep = ({ log }: Caller, call: Question['call']): number =>
+  log.hasDrifted && log.step >= 0 ? log.step : call.step
+
+/** Null if the time is over. */
+function waitFor({ caller, waitedMs }: Question, leader: Caller | null, limit: number): Wait | null {
+  const ms = caller.isImpatient ? Math.min(limit, MATCH_SHORT_MS) : limit
+  return waitedMs < ms ? { leader, ms } : null
+}
+
+/** Later calls show which names of a process are optional or rare, whether it has a clock, and its losses. */
+const waitForOwnCalls = (question: Question, ms: number): Wait | null =>
+  question.isComplete ? null : waitFor(question, null, ms)
+
+const patienceFor = (leader: Caller): number => (leader.namesSteps ? MATCH_DOUBT_MS : MATCH_LONG_MS)
+
+/** No lower rank has logged these names so far, but one may be about to. */
+function waitForNewNames(question: Question, leaders: Leaders): Wait | null {
+  const { caller, kind, tick } = question
+  const { pacer } = caller
+  if (leaders.haveAllEnded(caller)) return null
+  if (pacer === null) return waitFor(question, null, MATCH_DOUBT_MS)
+  const beat = caller.beatWith(pacer, kind)
+  const hasPassed =
+    pacer.member.hasEnded ||
+    pacer.log.tick > tick ||
+    (tick === 0 && beat !== null && totalOf(beat.theirs) > totalOf(beat.mine))
+  if (hasPassed) return rankOf(caller) === 1 ? null : waitFor(question, null, MATCH_SHORT_MS)
+  // Most files have a name that no other rank uses.
+  return waitFor(question, pacer, isAttached(question.call) ? MATCH_SHORT_MS : patienceFor(pacer))
+}
+
+/** The leader has ended, and this process is the lowest that goes on. */
+function continueCurve(question: Question, curveEnd: number): number {
+  const { caller, call, kind } = question
+  if (isAttached(call)) return attachedStep(caller, call)
+  const last = Math.max(curveEnd, lastStepOf(variantsOf(kind, caller.log)))
+  return anchored(question, caller.pacer, Math.max(call.step, last + 1, caller.anchor?.step ?? 0))
+}
+
+function anchored({ caller, tick }: Question, pacer: Caller | null, step: number): number {
+  caller.anchor = { step, tick }
+  caller.pacer = pacer
+  return step
+}
+
+/** The leader cannot tell. A process whose count has always been right keeps it. */
+const withoutLeader = (question: Question): number =>
+  question.caller.log.hasDrifted ? NO_ROW : anchored(question, question.caller.pacer, question.call.step)
+
+function follow(question: Question, leader: Caller, pair: Pair): Answer | 'ended' | 'ignored' {
+  const { caller, call, kind, tick } = question
+  if (pair.isIgnored) return 'ignored'
+  if (tick === 0 && (caller.hasLost || leader.hasLost)) return withoutLeader(question)
+  const beat = caller.beatWith(leader, kind)
+  const isRarer = beat !== null && caller.seen(beat.mine) > caller.seen(pair.mine)
+  const partner = partnerOf({ log: caller.log, leader: leader.log, tick, pair, beat, isRarer })
+  const isOwnStep = partner.is === 'found' && partner.step === call.step
+  const lockstep = isOwnStep ? null : inLockstep(question, leader)
+  if (lockstep !== null) return lockstep
+  const wait = pair.isPartial ? checkPartial(question, leader, pair, partner) : null
+  if (wait !== null || pair.isIgnored) return wait ?? 'ignored'
+  if (partner.is === 'forgotten') return withoutLeader(question)
+  if (partner.is === 'found') {
+    const isFirstMove = !isOwnStep && !caller.log.hasDrifted
+    const delay = isFirstMove ? waitForOwnCalls(question, MATCH_SHORT_MS) : null
+    caller.isImpatient = false
+    return delay ?? anchored(question, leader, partner.step)
+  }
+  if (partner.is === 'skipped') return skipped(question, leader, partner.place, isRarer)
+  const end = leader.log.ticks.length
+  if (leader.member.hasEnded) return partner.isRare ? skipped(question, leader, end, isRarer) : 'ended'
+  const delay = waitFor(question, leader, patienceFor(leader))
+  if (delay !== null) return delay
+  caller.isImpatient ||= question.waitedMs < Infinity
+  const isNear = leader.log.tick === tick && (partner.isRare || tick > 0)
+  return isNear && caller.log.hasDrifted ? skipped(question, leader, end, isRarer) : withoutLeader(question)
+}
+
+/**
+ * Ranks that train on different tasks log one `loss` with other names beside it. While the count of a process
+ * has been right, the leader's call at its step is therefore its partner if it has such a name.
+ */
+function inLockstep(question: Question, leader: Caller): Answer | null {
+  const { caller, call, kind, tick } = question
+  const names = caller.log.hasDrifted ? [] : caller.commonMeasures(kind)
+  if (names.length === 0) return null
+  const kinds = leader.log.kinds.filter((one) => names.some((name) => one.names.has(name)))
+  if (tickAtStep(leader.log, kinds, call.step, caller.log.ticks.length) === tick)
+    return anchored(question, leader, call.step)
+  const isBehind = leader.log.step < call.step && leader.log.tick <= tick && !leader.member.hasEnded
+  return isBehind ? waitFor(question, leader, patienceFor(leader)) : null
+}
+
+/** A leader with only some of the names counts if it logs them from the start, and over half as often. */
+function checkPartial(question: Question, leader: Caller, pair: Pair, partner: Partner): Wait | null {
+  const { caller, call, tick } = question
+  const firstTick = (kinds: readonly CallKind[]): number =>
+    Math.min(...kinds.map((one) => (one.firstTick < 0 ? tick : one.firstTick)))
+  const goesBack = partner.is === 'found' && partner.step <= lastStepOf(pair.mine)
+  pair.isIgnored = goesBack || firstTick(pair.theirs) > firstTick(pair.mine)
+  const isCertain =
+    partner.is === 'found' && (tick > 0 || partner.step === call.step || caller.log.hasDrifted)
+  if (pair.isIgnored || isCertain || 2 * totalOf(pair.theirs) > caller.seen(pair.mine)) return null
+  const wait = leader.member.hasEnded ? null : waitFor(question, leader, MATCH_DOUBT_MS)
+  pair.isIgnored =
+    wait === null && (leader.member.hasEnded || 2 * totalOf(pair.theirs) <= totalOf(pair.mine) + 1)
+  return wait
+}
+
+function skipped(question: Question, leader: Caller, place: number, isRarer: boolean): Answer {
+  const { caller, call, tick } = question
+  if (isAttached(call)) return attachedStep(caller, call)
+  // A process without a clock cannot be compared with a leader that has one.
+  if (caller.seenTick === 0 && leader.log.tick > 0) {
+    const wait = waitForOwnCalls(question, MATCH_DOUBT_MS)
+    caller.isImpatient ||= wait === null
+    return wait ?? withoutLeader(question)
+  }
+  const isEarly = tick === 0 && caller.log.ticks.length < MATCH_FIRST_CALLS
+  const wait = isEarly ? waitForOwnCalls(question, MATCH_SHORT_MS) : null
+  if (wait !== null) return wait
+  const step = surplusStep(question, leader, place, !isRarer)
+  return step ?? waitFor(question, leader, patienceFor(leader)) ?? withoutLeader(question)
+}

@@ -1,0 +1,62 @@
+/** Finds a row for a call that the leader has not made, such as the reward of an episode. Pure. */
+import { NO_ROW, type CallKind, type CallLog } from '../../state/calls/call-logs.ts'
+import { countBelow, numberAt } from '../../state/calls/series.ts'
+import { MATCH_CLAIMS_MAX } from '../limits.ts'
+import type { Caller } from './core-caller.ts'
+import { lastStepOf, overlap, stepAt, tickAtStep } from './core-pairs.ts'
+import type { Question } from './core-step.ts'
+
+/**
+ * The step of the previous matched call, or the next one that is free. NO_ROW if another batch has that row.
+ * Null while the leader has yet to show whether it does.
+ *
+ * @param place Where the call would have been among those of the leader.
+ * @param isMostFrequent The process makes no other call more often.
+ */
+export function surplusStep(
+  question: Question,
+  leader: Caller,
+  place: number,
+  isMostFrequent: boolean,
+): number | null {
+  const { caller, call, tick } = question
+  const names = measuredNames(question)
+  const having = ({ kinds }: CallLog): CallKind[] => kinds.filter((one) => overlap(one.names, names) > 0)
+  const [anchor, theirs] = [anchorOf(question, leader.log), having(leader.log)]
+  const claims = (leader.claims ??= new Map<string, number>())
+  const [name] = [...names].sort()
+  for (let step = Math.max(anchor ?? call.step, lastStepOf(having(caller.log)) + 1); ; step++) {
+    const [row, batch] = [`${step} ${name}`, anchor ?? -1 - tick]
+    if ((claims.get(row) ?? batch) !== batch) continue
+    const theirTick = tickAtStep(leader.log, theirs, step, place)
+    // Between the same two matched calls, ranks that count alike have one batch, whatever the clock says.
+    const isSameBatch =
+      step === anchor && (theirTick === tick || (step === call.step && !caller.log.hasDrifted))
+    if (theirTick !== null && !isSameBatch) {
+      if (theirTick < tick) continue
+      return NO_ROW
+    }
+    if (step !== anchor && step >= leader.log.step && !leader.member.hasEnded) return null
+    // The leader has gone on, so a further batch of the main loop must not extend its curve.
+    if (step > leader.log.step && isMostFrequent) return NO_ROW
+    if (claims.size >= MATCH_CLAIMS_MAX) claims.delete(claims.keys().next().value ?? '')
+    claims.set(row, batch)
+    return step
+  }
+}
+
+/** Without the names that only repeat a value of the previous call, as `epoch` does: those may replace it. */
+function measuredNames({ caller, call, kind }: Question): ReadonlySet<string> {
+  const previous = caller.previousValues
+  if (call.type !== 'values' || previous?.group.layout === call.group.layout) return kind.names
+  const names = [...kind.names].filter((name) => !caller.repeats(name, previous, call))
+  return names.length === 0 ? kind.names : new Set(names)
+}
+
+/** Null if no call of the process has been matched, and the leader has none in this tick. */
+function anchorOf({ caller: { anchor }, tick }: Question, leader: CallLog): number | null {
+  if (anchor?.tick === tick || tick === 0) return anchor?.step ?? null
+  const first = countBelow(leader.ticks, tick)
+  const step = numberAt(leader.ticks, first) === tick ? stepAt(leader.kinds, first) : NO_ROW
+  return step >= 0 ? step : (anchor?.step ?? null)
+}

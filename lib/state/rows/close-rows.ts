@@ -1,0 +1,51 @@
+/** Applies a `seal` note. Pure. */
+import { SEAL_STEPS_MAX } from '../limits.ts'
+import { familiesOf } from '../metric-ranges.ts'
+import type { Metrics } from '../metrics.ts'
+import type { Family } from '../model.ts'
+import type { SealBody } from '../types.ts'
+import { keepBest, withBest } from './best.ts'
+import type { Merge } from './merge.ts'
+import { keepNewest } from './newest.ts'
+import type { RowStream } from './row-stream.ts'
+
+interface Rows {
+  catalogue: Metrics
+  merge: Merge
+  stream: RowStream | null
+  /** Called for a row that closes with values which a rewind has restored. */
+  rewound: (family: Family, step: number) => void
+}
+
+export function closeRows(
+  { groups }: SealBody,
+  at: number,
+  { catalogue, merge, stream, rewound }: Rows,
+): void {
+  for (const { metrics, steps } of groups) {
+    const families = familiesOf(catalogue, metrics)
+    // Runs ascend, so the last one holds the highest step.
+    const [start, stride, count] = steps.at(-1) ?? [-1, 1, 1]
+    const top = start + stride * (count - 1)
+    const claimed = steps.reduce((sum, [, , each]) => sum + each, 0)
+    if (!(claimed <= SEAL_STEPS_MAX)) throw new Error('it seals too many steps')
+    for (const family of families) {
+      // After a rewind, the highest row may have no values left.
+      const isTopVoid = family.cuts !== null && merge.holders(family, top).length === 0
+      keepNewest(family, top, merge)
+      const wanted = withBest(catalogue, family)
+      for (const [start, stride, count] of steps) {
+        for (let i = 0; i < count; i++) {
+          if (isTopVoid) keepNewest(family, start + stride * i, merge)
+          if (wanted.length > 0) keepBest(wanted, start + stride * i, catalogue, merge)
+          const passes = merge.sealPasses(family, start + stride * i, at)
+          stream?.seal(family, start + stride * i, at, passes)
+          merge.seal(family, start + stride * i)
+          if (family.restored?.has(start + stride * i) !== true) continue
+          family.amended.add(start + stride * i)
+          rewound(family, start + stride * i)
+        }
+      }
+    }
+  }
+}
