@@ -132,8 +132,6 @@ export interface Bodies {
     alert?: { title: string; text: string; level: string; step: number | null }
     /** Calls of `alert()` that the process has dropped since its last such record. */
     alertsDropped?: number
-    /** The process chooses the steps of this layout itself. */
-    countedLayout?: number
     /** A drop-in got several values of this metric at one step, which its library would all show. */
     repeatedMetric?: string
     /** The Comet drop-in adds fields that begin with `comet` (docs/contributing/backends.md). */

@@ -33,6 +33,7 @@ const SHORTER = {
   'lib/agent/limits.ts': { HEAD_PATIENCE_MS: 20_000, HEAD_START_PAUSE_MS_MAX: 8000, DRAIN_BUSY_MS: 50 },
   'lib/aggregator/limits.ts': {
     MEMBER_SILENT_MS: 30_000, SNAPSHOT_INTERVAL_MS: 1000, TICK_REST_MS: 200, TICK_IDLE_MS: 200,
+    MATCH_LONG_MS: 40_000,
   },
   'lib/base/limits.ts': { JOIN_TIMEOUT_MS: 15_000 },
   'lib/delivery/limits.ts': {

@@ -15,6 +15,7 @@ import { Sender } from '../state/sender.ts'
 import type { Laws } from './laws.ts'
 import type { Random } from './random.ts'
 import { Journal } from './seams/journal.ts'
+import { SteplessLoop, type Stepless } from './stepless.ts'
 import type { Node, Process, World } from './world.ts'
 
 const NO_KEYS = Object.fromEntries(
@@ -47,6 +48,8 @@ export interface JobPlan {
   logsEpochs: boolean
   /** It also logs by token and by epoch, and takes a state after each step. */
   savesStates: boolean
+  /** The default role passes no steps. */
+  stepless?: Stepless | undefined
   /** It starts at this point of another run. `loads`: its ranks also call `load_state_dict()`. */
   fork?: { request: ForkRequest; loads: boolean }
 }
@@ -76,6 +79,8 @@ export interface Life {
   well: boolean
   /** With the step that follows each. */
   states: { state: string; step: number }[]
+  /** If it passes no steps. `step` then counts its batches. */
+  loop?: SteplessLoop
 }
 
 export class Job {
@@ -154,11 +159,15 @@ export class Job {
       const journal = this.openJournal(process, rank, 'worker', part)
       const life: Life = { rank, part, journal, process, step: from, well: false, states: [] }
       this.lives.push(life)
+      const { stepless } = this.plan
+      if (stepless !== undefined && part.role === 'default' && part.worldSize > 1) {
+        life.loop = new SteplessLoop(stepless, life)
+      }
       const { key, fork: { request } = {} } = this.plan
       const fork = request && { forkFrom: request.from, forkStep: request.step, forkState: request.at }
       const open = { source: 'test', config: { rank }, ...key === null ? {} : { key }, ...fork }
       journal.say(Kind.open, open, this.world.wall(node))
-      const hasAxes = this.logsEpochs(life) || this.savesStates(life)
+      const hasAxes = life.loop === undefined && (this.logsEpochs(life) || this.savesStates(life))
       const bare = { step: from, rule: 2, ...hasAxes && { metrics: ['loss', 'acc', 'lr', 'val'] } }
       const call = part.state === undefined ? bare : { state: part.state }
       if (part.rewinds) journal.say(Kind.resume, call, this.world.wall(node))
@@ -188,11 +197,15 @@ export class Job {
 
   private train(life: Life): void {
     const { world, random, plan } = this
-    const { process } = life
-    world.after(plan.pace * (0.5 + random.next()), process, () => {
+    const { process, loop } = life
+    const usual = plan.pace * (0.5 + random.next())
+    const ms = loop === undefined ? usual : loop.durationOf(usual)
+    world.after(ms ?? usual, process, () => {
+      if (ms === null) return world.kill(process, 'SIGKILL')
       if (life.step >= life.part.until) return this.leave(life, 0)
-      this.logStep(life)
-      life.step += random.chance(0.05) ? 2 : 1
+      if (loop === undefined) this.logStep(life)
+      else loop.logBatch(world, this.number())
+      life.step += loop === undefined && random.chance(0.05) ? 2 : 1
       if (this.savesStates(life)) this.save(life)
       this.train(life)
     })

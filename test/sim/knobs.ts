@@ -22,7 +22,9 @@ export const KNOBS = [
 ] as const
 /** These shape the job (workload.ts). They do not change which faults a seed has. */
 export const WORKLOAD_KNOBS = ['roles', 'pool', 'resize', 'rewind', 'fork'] as const
-export type Knob = (typeof KNOBS)[number] | (typeof WORKLOAD_KNOBS)[number]
+/** It replaces what the trainers log (stepless.ts), so it is on only where it is named, and then always. */
+export const NO_STEPS = 'no-steps'
+export type Knob = (typeof KNOBS)[number] | (typeof WORKLOAD_KNOBS)[number] | typeof NO_STEPS
 export const ALL_KNOBS: readonly Knob[] = [...KNOBS, ...WORKLOAD_KNOBS]
 
 /** One event of trouble, at a true time. */

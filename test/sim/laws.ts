@@ -8,8 +8,10 @@ import { scanEntries } from '../../lib/agent/spool/core-spool.ts'
 import type { Departure, Origin } from '../../lib/record/index.ts'
 import type { SessionNote } from '../../lib/session/index.ts'
 import type { OutboxNote } from '../../lib/state/accounting/delivered.ts'
+import type { WaitingBody } from '../../lib/state/calls/waiting.ts'
 import type { SealBody } from '../../lib/state/types.ts'
 import { decodeFrame, FRAME_TYPES, peekBatch, type Hello } from '../../lib/wire/index.ts'
+import { CallLaw } from './call-law.ts'
 import { DeliveryLaw } from './delivery-law.ts'
 import type { File } from './disk.ts'
 import { KeyLaw } from './key-law.ts'
@@ -24,8 +26,13 @@ import type { Process, World } from './world.ts'
 
 /** What a ledger holds, by the laws' own account. */
 interface Account {
+  /** The last record in batches and skips. */
+  stored: Map<string, number>
+  /** … or in a `waiting` note. */
   durable: Map<string, number>
   ended: Set<string>
+  /** Whose END is in a `waiting` note. */
+  ending: Set<string>
   /** Whose END says that it holds. */
   final: Set<string>
   term: number
@@ -41,6 +48,9 @@ export class Laws {
   readonly seals = new SealLaw(this)
   readonly delivery = new DeliveryLaw(this)
   readonly keys: KeyLaw
+  readonly calls: CallLaw
+  /** When the END of each instance was stored. */
+  readonly endedAt = new Map<string, number>()
   readonly lives = new LivesLaw(this)
   readonly patience = new PatienceLaw(this)
   /** How the tracker behind the backend does, as chances per call. */
@@ -61,6 +71,7 @@ export class Laws {
   constructor(world: World) {
     this.world = world
     this.keys = new KeyLaw(this, world)
+    this.calls = new CallLaw(this, world)
     world.whenShmGoes = (shm) => {
       for (const one of shm.objects.values()) this.gone.set(one as Journal, this.safe(one as Journal))
     }
@@ -75,6 +86,7 @@ export class Laws {
     if (account === undefined) {
       account = {
         durable: new Map(), ended: new Set(), final: new Set(), term: 0, session: null, skipped: new Map(),
+        stored: new Map(), ending: new Set(),
       }
       this.accounts.set(file, account)
     }
@@ -107,6 +119,7 @@ export class Laws {
       if (entry.type === 'batch') {
         const { instance, firstSeq, lastSeq } = entry
         this.next(account, instance, firstSeq, lastSeq)
+        this.calls.took(instance, entry.data)
         this.seals.took(file, entry)
       } else {
         this.noted(file, entry.kind, entry.body as never, process)
@@ -125,14 +138,25 @@ export class Laws {
   }
 
   private next(account: Account, instance: string, first: number, last: number): void {
-    const durable = account.durable.get(instance)
+    const durable = account.stored.get(instance)
     if (durable === undefined) {
       return this.broken('seq without gap', `${instance} is in the ledger before it joined`)
     }
     if (first !== durable + 1) {
       this.broken('seq without gap', `${instance}: records ${first}-${last} follow ${durable} in the ledger`)
     }
-    account.durable.set(instance, last)
+    account.stored.set(instance, last)
+    account.durable.set(instance, Math.max(last, account.durable.get(instance)!))
+  }
+
+  private waiting({ durable, ending }: Account, { instance, lastSeq, frame }: WaitingBody): void {
+    this.calls.hasWaited = true
+    if (typeof frame !== 'string') return void ending.add(instance)
+    const [batch, before] = [peekBatch(Buffer.from(frame, 'base64')), durable.get(instance) ?? -1]
+    if (batch.firstSeq > before + 1 || batch.lastSeq !== lastSeq) {
+      this.broken('seq without gap', `${instance}: records ${batch.firstSeq}-${lastSeq} wait after ${before}`)
+    }
+    durable.set(instance, Math.max(before, lastSeq))
   }
 
   private noted(file: LedgerFile, kind: string, body: Record<string, unknown>, process: Process): void {
@@ -141,7 +165,10 @@ export class Laws {
     if (kind === 'joined') {
       const { origin, first } = body as { origin: Origin; first: number }
       this.lives.joined(origin)
-      if (!account.durable.has(origin.instance)) account.durable.set(origin.instance, first - 1)
+      if (account.durable.has(origin.instance)) return
+      for (const seqs of [account.durable, account.stored]) seqs.set(origin.instance, first - 1)
+    } else if (kind === 'waiting') {
+      this.waiting(account, body as unknown as WaitingBody)
     } else if (kind === 'skip') {
       this.next(account, instance, body['from'] as number, body['to'] as number)
       const points = Object.values(body['points'] as Record<string, number>).reduce((a, b) => a + b, 0)
@@ -193,7 +220,7 @@ export class Laws {
   }
 
   private endOf(account: Account, instance: string, seq: number): void {
-    const durable = account.durable.get(instance) ?? 0
+    const durable = account.stored.get(instance) ?? 0
     const law = 'END follows the last record'
     if (seq > durable) this.broken(law, `${instance} ended at ${seq}, durable ${durable}`)
     const journal = this.journals.get(instance)
@@ -205,6 +232,7 @@ export class Laws {
       this.broken(law, `${instance} ended at ${seq}, but wrote ${journal.sender.seq}`)
     }
     account.final.add(instance)
+    this.endedAt.set(instance, this.world.now)
   }
 
   // --- wire
@@ -298,7 +326,7 @@ export class Laws {
     if (frame.type === 'ACK') {
       const { instance, seq, ended } = frame.body
       claim(instance, seq)
-      if (ended === true && !account.ended.has(instance)) {
+      if (ended === true && !account.ended.has(instance) && !account.ending.has(instance)) {
         this.broken(law, `END of ${instance} is not durable`)
       }
     } else if (frame.type === 'WELCOME') {

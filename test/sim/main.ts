@@ -4,8 +4,9 @@
  * In: flags. Out: a line of JSON with --json, words otherwise; exit status 1 when a law was broken.
  */
 import { parseArgs } from 'node:util'
+import { CALL_FEATURES } from './call-law.ts'
 import { HANGS, walkTogether, type Broken, type Totals } from './jobs.ts'
-import { ALL_KNOBS, type Knob } from './knobs.ts'
+import { ALL_KNOBS, NO_STEPS, type Knob } from './knobs.ts'
 import { EXEMPTIONS } from './launch-law.ts'
 import { planOf, Scenario } from './scenario.ts'
 import { shrink } from './shrink.ts'
@@ -20,7 +21,7 @@ const { values: flags } = parseArgs({ options: {
 } })
 
 const knobs = flags.knobs === undefined ? ALL_KNOBS
-  : flags.knobs.split(',').filter((knob) => knob !== '') as Knob[]
+  : flags.knobs.split(',').flatMap((knob) => knob === 'all' ? ALL_KNOBS : knob === '' ? [] : knob as Knob)
 
 const hrtime = process.hrtime.bind(process)
 const begun = hrtime()
@@ -84,6 +85,7 @@ function summary(totals: Totals): void {
   say(`${seeds} seeds, ${events} events, ${Math.round(simulated / 1000)} simulated s, ${synced} needed sync, `
     + `${took.toFixed(1)} s, ${(1000 * took / seeds).toFixed(1)} ms a seed`)
   say(countsOf(FEATURES, totals.features))
+  if (knobs.includes(NO_STEPS)) say(countsOf(CALL_FEATURES, totals.features))
   say(`exempt from the launch law: ${countsOf(EXEMPTIONS, totals.exemptions)}`)
 }
 

@@ -11,6 +11,8 @@ import type { Sender } from '../state/sender.ts'
 /** A process, with the records that one ledger has of it. Its `startedAt` is by the aggregator's clock. */
 export interface Writer {
   sender: Sender
+  /** The same process with its unmatched calls, which `sender` lacks. */
+  unmatched?: Sender
   role: string
   /** Higher for a later launch of the role. Null in a pool. */
   launch: number | null
@@ -25,6 +27,7 @@ interface Logged extends EventLog {
 
 export interface Expected {
   points: Point[]
+  unmatched: Point[]
   rows: NaiveRow[]
   /** How many points were superseded by a rewind, and how many others by a larger or smaller launch. */
   rewound: number
@@ -124,6 +127,7 @@ export function expectedOf(writers: readonly Writer[], absent: ReadonlySet<strin
   }
   const expected: Expected = {
     points: [],
+    unmatched: unmatchedOf(writers),
     rows: [],
     rewound: 0,
     restored: 0,
@@ -188,4 +192,13 @@ function pointOf(point: Logged, counts: boolean, writers: readonly Writer[]): Po
         ? {}
         : { superseded: true as const }),
   }
+}
+
+/** The points of unmatched calls, at the steps that their processes counted. */
+function unmatchedOf(writers: readonly Writer[]): Point[] {
+  const bySender = new Map(writers.flatMap((one) => (one.unmatched ? [[one.unmatched, one] as const] : [])))
+  return toldBy([...bySender.keys()]).map((one) => ({
+    ...pointOf({ ...one, writer: bySender.get(one.sender)! }, true, writers),
+    rejected: 'unmatched',
+  }))
 }

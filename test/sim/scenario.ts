@@ -12,7 +12,7 @@ import { apply, LEASE_MS } from './faults.ts'
 import { Forks } from './forks.ts'
 import { installGlobals } from './globals.ts'
 import { Job, type JobPlan } from './job.ts'
-import { forgetful, WORKLOAD_KNOBS, type Fault, type Knob, type NetKnobs } from './knobs.ts'
+import { forgetful, NO_STEPS, WORKLOAD_KNOBS, type Fault, type Knob, type NetKnobs } from './knobs.ts'
 import { Laws } from './laws.ts'
 import { Net } from './net.ts'
 import { PictureLaw } from './picture-law.ts'
@@ -20,6 +20,7 @@ import { Random } from './random.ts'
 import { forgetAll, whenPainted } from './seams/fs.ts'
 import type { Journal } from './seams/journal.ts'
 import { readLedger, type LedgerFile } from './seams/ledger.ts'
+import { planStepless } from './stepless.ts'
 import { judge, type Coverage } from './verdict.ts'
 import { PLAIN, planWorkload, runWorkload, type Workload } from './workload.ts'
 import { Violation, World } from './world.ts'
@@ -67,7 +68,7 @@ const SYNC_AFTER_MS = 20_000
 export function planOf(seed: number, allowed: readonly Knob[]): Plan {
   const random = new Random(seed, 2)
   const shapes = WORKLOAD_KNOBS.filter((knob) => allowed.includes(knob))
-  const knobs = allowed.filter((knob) => !shapes.some((shape) => shape === knob))
+  const knobs = allowed.filter((knob) => knob !== NO_STEPS && !shapes.some((shape) => shape === knob))
   // A scenario with every trouble at once finds less than one with a few; and most mistakes show in small
   // runs, of which many more can be walked.
   const wide = knobs.length > 8
@@ -119,6 +120,11 @@ export function planOf(seed: number, allowed: readonly Knob[]): Plan {
   plan.ownLocks = random.chance(0.5)
   plan.joinTimeoutMs = random.pick([JOIN_TIMEOUT_MS, JOIN_TIMEOUT_MS, 60_000])
   plan.workload = planWorkload(seed, shapes.filter(() => random.chance(wide ? 0.15 : 0.8)), plan)
+  if (allowed.includes(NO_STEPS)) {
+    // The oracles of states and forks need the steps that the trainers know.
+    const relaunches = plan.workload.relaunches.map(({ stateOf: _, ...relaunch }) => relaunch)
+    plan.workload = { ...plan.workload, relaunches, forks: [], stepless: planStepless(seed, plan.steps) }
+  }
   return plan
 }
 
@@ -200,7 +206,7 @@ export class Scenario {
 
   addJob(more: Partial<JobPlan>): Job {
     const { plan, world, laws, laws: { lockDir } } = this
-    const { relaunches, forks } = plan.workload
+    const { relaunches, forks, stepless } = plan.workload
     const dir = plan.shared ? '/shared/rz' : '/home/rz'
     const job: JobPlan = {
       name: '', meeting: world.random.hex(16), key: plan.key, onCollision: 'wait', dir, lockDir,
@@ -210,7 +216,7 @@ export class Scenario {
       backend: plan.tracker !== null, sealAfterMs: plan.sealAfterMs, joinTimeoutMs: plan.joinTimeoutMs,
       logsEpochs: relaunches.length + forks.length === 0,
       savesStates: [...relaunches, ...forks].some(({ stateOf }) => typeof stateOf === 'number'),
-      ...more,
+      stepless, ...more,
     }
     this.jobs.push(new Job(job, world, laws, new Random(plan.seed, 10 + this.jobs.length)))
     return this.jobs.at(-1)!
@@ -224,7 +230,10 @@ export class Scenario {
     forgetAll()
     const pictures = new PictureLaw(laws)
     whenPainted((path, file) => pictures.painted(path, file))
-    world.check = () => laws.check()
+    world.check = () => {
+      laws.check()
+      if (plan.workload.stepless !== undefined) laws.calls.checkProgress(this)
+    }
     for (const fault of plan.faults) world.at(fault.at, null, () => { this.strike(fault) })
     // However it goes, trainers come to their end: the launcher's time limit.
     const trained = (): boolean =>

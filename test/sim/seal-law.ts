@@ -71,7 +71,9 @@ export class SealLaw {
     if (life === undefined) return
     if (life.state === 'lost') life.state = 'live'
     const ofRole = (metrics: string[]): string[] => metrics.map((name) => `${life.role} ${name}`)
-    for (const record of sender.records.slice(first - 1, last)) {
+    for (const written of sender.records.slice(first - 1, last)) {
+      const record = this.laws.calls.placed(instance, written)
+      if (record === null) continue
       if (record.kind === Kind.layout) {
         const layout = record.body as { names: string[] }
         for (const name of ofRole(layout.names)) if (!names.includes(name)) names.push(name)

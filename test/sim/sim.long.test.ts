@@ -3,6 +3,7 @@ import { rmSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { sized } from '../setup/tier.ts'
+import { CALL_FEATURES } from './call-law.ts'
 import { bundled, simulate } from './kit.ts'
 import { ALL_KNOBS, WORKLOAD_KNOBS } from './knobs.ts'
 import { REGRESSIONS } from './regressions.ts'
@@ -54,6 +55,17 @@ describe('the whole road, simulated', () => {
     // Its parent has not merged the values of its last launch yet.
     expect(simulate(file, '--seed', '336', '--knobs', knobs).violation).toBeNull()
   })
+
+  test('merges one batch in each row of calls without a step, when agents and aggregators are killed', () => {
+    const said = simulate(file, '--seeds', '60', '--knobs', 'no-steps,kill-aggregator,kill-agent,delay')
+    expect(said.violation, said.again).toBeNull()
+    expect(new Set(said.features)).toEqual(new Set(CALL_FEATURES))
+  })
+
+  test.each(['no-steps', 'no-steps,all'])('stores each call without a step once: %s', (knobs) => {
+    const said = simulate(file, '--seed', `${FIRST}`, '--seeds', `${SEEDS}`, '--knobs', knobs)
+    expect(said.violation, said.again).toBeNull()
+  }, 1_200_000)
 
   test('exempts at most a quarter of the scenarios with whole evidence from the launch law', () => {
     // Not the law's own list, so that a longer one fails here.

@@ -51,7 +51,7 @@ export function judge(scenario: Scenario): Coverage {
   const exemptions = new Set<Exemption>()
   const contents = new Map(laws.ledgers.map((file) => [file, contentsOf(file)]))
   const writersIn = (file: LedgerFile): Writer[] => writersOf(
-    contents.get(file) ?? contentsOf(file), laws.journals, launchesOf(readLedger(file), scenario, exemptions))
+    contents.get(file) ?? contentsOf(file), laws, launchesOf(readLedger(file), scenario, exemptions))
   forksAreMade(scenario, (file) =>
     writersIn(file).some(({ sender }) => sender.records.some(({ kind }) => kind === Kind.open)))
   for (const journal of laws.journals.values()) {
@@ -71,6 +71,7 @@ export function judge(scenario: Scenario): Coverage {
     pictureAgrees(scenario, file, books)
     snapshotsAgree(file)
   }
+  features.push(...laws.calls.judge(scenario))
   for (const job of jobs) truthful(job, scenario, contents)
   return { features: [...new Set(features)], exemptions: [...exemptions] }
 }
@@ -89,7 +90,7 @@ function snapshotsAgree({ id, entries }: LedgerFile): void {
 /** A feature counts only if it made a difference to a row. `isKnown`: the launches were checked, too. */
 function featuresOf(expected: Expected, isKnown: boolean, ancestors: number): Feature[] {
   const { rows: all, rewound, restored, grown, shrunk } = expected
-  const found: Record<Feature, boolean> = {
+  const found: Partial<Record<Feature, boolean>> = {
     state: restored > 0, forks: ancestors > 1 && rewound > 0,
     roles: all.some(({ role }) => role === 'rollout') && all.some(({ role }) => role === 'default'),
     pool: all.some(({ role, count }) => role === 'actor' && count > 1),
@@ -208,7 +209,7 @@ function everyLossIsBooked(
 
 /** The senders as this ledger knows them: without what was skipped. */
 function writersOf(
-  content: Contents, journals: ReadonlyMap<string, Journal>, launches: ReadonlyMap<string, number>,
+  content: Contents, { journals, calls }: Laws, launches: ReadonlyMap<string, number>,
 ): Writer[] {
   const writers: Writer[] = []
   for (const [instance, { origin, clock }] of content.joined) {
@@ -217,18 +218,22 @@ function writersOf(
     const { sender } = journal
     const here = new Sender({ ...origin, startedAt: origin.startedAt + clock.offset })
     here.layouts.push(...sender.layouts)
+    const unmatched = new Sender(here.origin)
+    unmatched.layouts.push(...sender.layouts)
     const defined = new Set<number>()
     for (const { first, last, kind } of content.ranges.get(instance) ?? []) {
       if (kind === 'skip') continue
       for (const record of sender.records.slice(first - 1, last)) {
         if (record.kind === Kind.layout) defined.add((record.body as { id: number }).id)
         if (record.kind === Kind.values && !defined.has(record.layout)) continue
-        here.records.push(record)
+        const placed = calls.placed(instance, record)
+        if (placed === null) unmatched.records.push(record)
+        else here.records.push(placed)
         if (record.kind === Kind.values) here.logged += record.values.length
       }
     }
     writers.push({
-      sender: here, role: origin.jobRole ?? 'default', launch: launches.get(instance) ?? null,
+      sender: here, unmatched, role: origin.jobRole ?? 'default', launch: launches.get(instance) ?? null,
       isRejected: content.rejected.has(instance), offset: clock.offset,
     })
   }
@@ -255,7 +260,10 @@ const counted = (all: Point[]): Point[] =>
 
 function rowsFollow(file: LedgerFile, oracle: Expected, isFork: boolean): void {
   const ledger = readLedger(file)
-  const [got, want] = [byRole(points(ledger)), byRole(oracle.points)]
+  const unmatchedLast = (all: Point[]): Point[] =>
+    all.sort((a, b) => Number(a.rejected === 'unmatched') - Number(b.rejected === 'unmatched'))
+  const [got, want] = [byRole(points(ledger)), byRole([...oracle.points, ...oracle.unmatched])]
+    .map(unmatchedLast)
     .map((all) => isFork ? counted(all) : all) as [Point[], Point[]]
   for (let i = 0; i < Math.max(got.length, want.length); i++) {
     if (isDeepStrictEqual(got[i], want[i])) continue

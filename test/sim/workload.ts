@@ -3,11 +3,13 @@
  *
  * Planned from a random stream of its own, so a seed means the same cluster and faults with or without it.
  */
+import type { CallFeature } from './call-law.ts'
 import { planForks, type Fork } from './forks.ts'
 import type { Job, Life } from './job.ts'
 import type { Knob } from './knobs.ts'
 import { Random } from './random.ts'
 import type { Plan } from './scenario.ts'
+import type { Stepless } from './stepless.ts'
 import type { World } from './world.ts'
 
 export interface Workload {
@@ -18,6 +20,8 @@ export interface Workload {
   /** A role's ranks are killed and start again, `back` steps earlier. */
   relaunches: Relaunch[]
   forks: Fork[]
+  /** The default role passes no steps. */
+  stepless?: Stepless
 }
 
 interface Relaunch {
@@ -34,7 +38,7 @@ interface Relaunch {
 
 /** What a workload can bring about in the rows. The tests require that each occurs. */
 export const FEATURES = ['roles', 'pool', 'grown', 'shrunk', 'rewind', 'state', 'forks'] as const
-export type Feature = (typeof FEATURES)[number]
+export type Feature = (typeof FEATURES)[number] | CallFeature
 
 export const PLAIN: Workload = { rollout: null, pool: [], relaunches: [], forks: [] }
 

@@ -85,7 +85,9 @@ export class Journal {
   get beatAt(): number { return this.#inside(() => this.#writer.beat()) }
   get run(): string | null { return this.#inside(() => this.#writer.runId()) ?? this.sender.origin.run }
 
-  log(values: Record<string, number>, stepOf: number, o: { weight?: number; time: number }): void {
+  log(
+    values: Record<string, number>, stepOf: number, o: { weight?: number; time: number; mark?: number },
+  ): void {
     const names = Object.keys(values)
     const key = names.join('\n')
     const { lost } = this
@@ -93,17 +95,18 @@ export class Journal {
       const id = this.#layouts.get(key) ?? this.#layouts.size
       if (!this.#layouts.has(key)) writer.define(id, names, o.time)
       this.#layouts.set(key, id)
-      const at = writer.begin(names.length, o.weight !== undefined)
+      const at = writer.begin(names.length, o.weight !== undefined, o.mark !== undefined)
       if (at < 0) return writer.drop(id, names.length)
       for (const [i, name] of names.entries()) writer.f64[at + i] = values[name]!
-      writer.commit(id, names.length, stepOf, o.weight ?? NaN, o.time)
+      writer.commit(id, names.length, stepOf, o.weight ?? NaN, o.time, o.mark)
     })
     if (this.lost > lost) return
     const { layouts, records } = this.sender
     const record = records.at(-1)
     const written = record?.kind === Kind.values
-      ? [layouts[record.layout]!.join('\n'), record.step, record.weight, record.time, ...record.values] : []
-    const logged = [key, stepOf, o.weight ?? NaN, o.time, ...Object.values(values)]
+      ? [layouts[record.layout]!.join('\n'), record.step, record.weight, record.time, record.mark,
+        ...record.values] : []
+    const logged = [key, stepOf, o.weight ?? NaN, o.time, o.mark, ...Object.values(values)]
     if (logged.length === written.length && logged.every((one, i) => Object.is(one, written[i]))) return
     context().laws.broken('what is logged is written', `${logged.join(' ')} became ${written.join(' ')}`)
   }
@@ -186,9 +189,11 @@ export class Journal {
     if (kind === Kind.values) {
       const weighted = bytes[at + 15]! & 1
       const weight = weighted === 1 ? bytes.readDoubleLE(at + HEAD_BYTES) : NaN
-      const from = at + HEAD_BYTES + 8 * weighted
+      const marked = (bytes[at + 15]! >> 1) & 1
+      const mark = marked === 1 ? { mark: bytes.readDoubleLE(at + HEAD_BYTES + 8 * weighted) } : {}
+      const from = at + HEAD_BYTES + 8 * (weighted + marked)
       const values = Array.from({ length: count }, (_, i) => bytes.readDoubleLE(from + 8 * i))
-      sender.records.push({ seq, kind, layout, step, weight, time, values })
+      sender.records.push({ seq, kind, layout, step, weight, time, values, ...mark })
       sender.logged += count
       return
     }
