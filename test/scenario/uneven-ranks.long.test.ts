@@ -1,18 +1,24 @@
-/** Ranks that log differently, and values that a row cannot show: from each client to the job's warning. */
+/** Ranks that log differently, and values that a row cannot show: from each client to rows and warnings. */
 import { spawnSync } from 'node:child_process'
 import { join, resolve } from 'node:path'
 import fc from 'fast-check'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { Committer } from '../../lib/aggregator/commit.ts'
+import { Intake } from '../../lib/aggregator/intake.ts'
+import { MatchQueues } from '../../lib/aggregator/matching/match-queues.ts'
+import { RowChecks } from '../../lib/aggregator/status/row-checks.ts'
 import { Recorder } from '../../lib/logger/recorder.ts'
-import { rows } from '../../lib/query/tables/export-rows.ts'
-import { Kind } from '../../lib/record/index.ts'
+import { points, rows } from '../../lib/query/tables/export-rows.ts'
+import type { RowWarning } from '../../lib/record/run-status.ts'
+import { encodeFrame, type Bodies, type FrameType } from '../../lib/wire/index.ts'
 import { finalWarnings } from '../aggregator/row-checks-kit.ts'
 import { FakeJournal } from '../logger/fake-journal.ts'
 import { NpmPlace, ok } from '../packages/npm.ts'
 import { BIN, WheelPlace } from '../packages/wheel.ts'
 import { CLIENT, script, VENV_PYTHON } from '../python/kit.ts'
 import { sized } from '../setup/tier.ts'
-import { deliver, launchOf, newDesk } from '../state/resume-desk.ts'
+import type { Desk } from '../state/desk.ts'
+import { launchOf, newDesk } from '../state/resume-desk.ts'
 import type { Place } from './harness.ts'
 
 type Values = Record<string, number>
@@ -20,14 +26,9 @@ interface Call {
   values: Values
   step?: number
 }
-interface Journal {
-  logged: [step: number, values: Values][]
-  /** The names of the calls whose steps the process has chosen. */
-  counted: string[][]
-}
+type Journal = [step: number, values: Values, mark: number][]
 
-const designs = (api: string) =>
-  fc.record({
+const designs = fc.record({
     ranks: fc.integer({ min: 2, max: 4 }),
     epochs: fc.integer({ min: 2, max: 4 }),
     batches: fc.integer({ min: 2, max: 12 }),
@@ -38,10 +39,10 @@ const designs = (api: string) =>
     sharesEpoch: fc.boolean(),
     logsInitialValue: fc.boolean(),
     logsMoreKeys: fc.boolean(),
-    // The rule finds unequal batches only in wandb, and only with a call between the epochs.
-    hasFewerBatches: api === 'wandb' ? fc.boolean() : fc.constant(false),
+    /** Without a clock, this is ambiguous. */
+    hasFewerBatches: fc.constantFrom(false, false, false, true),
   })
-type Design = ReturnType<typeof designs> extends fc.Arbitrary<infer One> ? One : never
+type Design = typeof designs extends fc.Arbitrary<infer One> ? One : never
 
 /** The loss of a batch is its number, so a row that mixes batches has several values. */
 function callsOf(design: Design, rank: number): Call[] {
@@ -58,10 +59,8 @@ function callsOf(design: Design, rank: number): Call[] {
       log({ ...shared, loss: step, ...(hasExtras && design.logsMoreKeys && { lr: 0.1 }) })
     }
     step = 50 + 100 * epoch
-    if (design.hasFewerBatches) log({ seconds: 1 })
-    // With fewer batches and a longer evaluation, the rule takes the loss for a rare metric.
-    const scores = design.hasFewerBatches ? Math.min(1, design.evaluationBatches) : design.evaluationBatches
-    for (let batch = 0; hasExtras && batch < scores; batch++, step++) log({ ...shared, score: batch })
+    const scores = hasExtras ? design.evaluationBatches : 0
+    for (let batch = 0; batch < scores; batch++, step++) log({ ...shared, score: batch })
   }
   return calls
 }
@@ -71,13 +70,11 @@ function nodeJournal(calls: readonly Call[]): Journal {
   const recorder = new Recorder(journal, () => {})
   recorder.hasPeers = true
   for (const { values, step } of calls) recorder.log(values, step)
-  return {
-    logged: journal.records.map(({ names, values, step }) => [
-      step,
-      Object.fromEntries(names.map((name, i) => [name, values[i]!])),
-    ]),
-    counted: journal.payloads.map(({ body }) => [...journal.layouts.get(body.countedLayout)!]),
-  }
+  return journal.records.map(({ names, values, step, mark = 0 }) => [
+    step,
+    Object.fromEntries(names.map((name, i) => [name, values[i]!])),
+    mark,
+  ])
 }
 
 function journalsOf(api: string, jobs: Call[][][]): Journal[][] {
@@ -93,44 +90,70 @@ function journalsOf(api: string, jobs: Call[][][]): Journal[][] {
   return JSON.parse(done.stdout) as Journal[][]
 }
 
-async function outcomeOf(journals: readonly Journal[]): Promise<{ isMixed: boolean; warns: boolean }> {
-  const ranks = launchOf(journals.length, 1000)
-  for (const [rank, one] of ranks.entries()) {
-    const { logged, counted } = journals[rank]!
-    for (const [step, values] of logged) one.log(values, step, { time: ++one.time })
-    for (const names of counted)
-      one.say(Kind.facts, { countedLayout: one.layouts.findIndex((own) => own.join() === names.join()) })
+/** Sends the journals through the aggregator's intake, the highest rank first. */
+async function ingest(journals: readonly Journal[]): Promise<{ desk: Desk; warnings: RowWarning[] }> {
+  const [desk, ranks] = [newDesk(), launchOf(journals.length, 1000)]
+  const fail = (line: string): never => {
+    throw new Error(line)
   }
-  const desk = deliver(newDesk(), ranks)
-  const warns = (await finalWarnings(desk)).length > 0
-  const losses = [...rows(desk.ledger)].filter(({ metric }) => metric === 'loss')
-  // A batch that two rows share is mixed too, even where each row has only one rank's value.
-  const isMixed =
-    losses.some(({ min, max }) => min !== max) || new Set(losses.map(({ min }) => min)).size < losses.length
-  return { isMixed, warns }
+  const committer = new Committer(desk.ledger, (entry, batch) => desk.state.apply(entry, batch), fail, fail)
+  const { meeting } = ranks[0]!.origin
+  const run = { run: 'r', dir: '/', meeting, ledger: desk.ledger.id, startedAt: 0, term: 1 }
+  const options = { state: desk.state, committer, clock: () => desk.now, report: fail }
+  const matching = new MatchQueues(options)
+  const checks = new RowChecks(options, (firstMember) => matching.reports(firstMember))
+  const served = { ...run, matching, key: () => null, open: () => true, state: () => 'live' }
+  const intake = new Intake(served, desk.state, committer, fail)
+  const send = <Type extends FrameType>(type: Type, body: Bodies[Type]): void => {
+    intake.take(encodeFrame(type, 1, body), desk.now, () => {})
+    committer.flush()
+  }
+  const instances = ranks.map(({ origin }) => ({ origin, first: 1, next: 1, logged: 0, ledger: null }))
+  send('HELLO', { agent: 'ab', host: 'n0', pid: 2, run: null, meeting, protocol: 1, sentAt: desk.now, instances })
+  for (const one of ranks.toReversed()) {
+    for (const [step, values, mark] of journals[one.origin.rank]!) one.log(values, step, { time: ++one.time, mark })
+    send('BATCH', one.blob())
+  }
+  const departure = { exit: 0, signal: null, cause: 'end-record' } as const
+  for (const { instance, seq, logged } of ranks)
+    send('END', { instance, seq, logged, lost: 0, refused: 0, at: desk.now, departure })
+  matching.delaysEnd(desk.now)
+  matching.close()
+  committer.stopGrouping()
+  committer.flush()
+  return { desk, warnings: await finalWarnings(desk, checks) }
 }
 
+const lossesOf = (journal: Journal): [step: number, loss: number][] =>
+  journal.flatMap(([step, { loss }]) => (loss === undefined ? [] : [[step, loss]]))
+
 it.each(['node', 'python', 'wandb', 'comet', 'tensorboard', 'mlflow'])(
-  'each row averages one batch, or the job warns: %s',
+  "each row has one batch, at rank 0's step: %s",
   async (api) => {
-    const all = fc.sample(designs(api), sized({ long: 50, full: 500 }))
+    const all = fc.sample(designs, sized({ long: 50, full: 500 }))
     const jobs = all.map((one) => Array.from({ length: one.ranks }, (_, rank) => callsOf(one, rank)))
-    let mixed = 0
+    let drifted = 0
     for (const [i, journals] of journalsOf(api, jobs).entries()) {
-      const design = all[i]!
-      const { isMixed, warns } = await outcomeOf(journals)
-      mixed += Number(isMixed)
-      // An evaluation can make up for a missing batch. The loss then agrees, but not the other metrics.
-      if (isMixed || !design.hasFewerBatches) expect(warns, JSON.stringify(design)).toBe(isMixed)
-      if (design.passesSteps || design.odd === null) expect(warns, JSON.stringify(design)).toBe(false)
+      const [design, { desk, warnings }] = [all[i]!, await ingest(journals)]
+      const about = JSON.stringify(design)
+      const isUnequal = design.hasFewerBatches && design.odd !== null
+      const kinds = warnings.map(({ kind }) => kind)
+      expect(kinds, about).toEqual(isUnequal && !design.passesSteps ? ['unequal-calls'] : [])
+      expect([...points(desk.ledger, { metric: 'loss' })], about).toHaveLength(journals.flatMap(lossesOf).length)
+      if (isUnequal) continue
+      const [first, second] = journals.map(lossesOf)
+      drifted += Number(String(first) !== String(second))
+      expect([...rows(desk.ledger, { metric: 'loss' })], about).toMatchObject(
+        first!.map(([step, loss]) => ({ step, min: loss, max: loss, count: design.ranks })),
+      )
     }
     // MLflow numbers each metric by itself, so other calls cannot shift it.
-    expect(mixed > 0).toBe(api !== 'mlflow')
+    expect(drifted > 0).toBe(api !== 'mlflow')
   },
 )
 
 describe('an installed package', () => {
-  const DRIFT = /the ranks log 'loss' without a step .* rank 1 has a value at step 2, .* Pass a step= .*/g
+  const UNEQUAL = /rank 0 logged 'extra' without a step in 1 call, and rank 1 in 2\. .* Pass a step= .*/g
   const CHILDREN = /concurrent processes of one rank .* at one step in 'reward', and .*/g
   const REPEATS = /several values at one step in 'size' and 'return', and .*/g
 
@@ -144,7 +167,14 @@ describe('an installed package', () => {
     expect(place.picture()?.rowWarnings).toHaveLength(patterns.length)
   }
 
-  it('warns once of each problem of a Python job', async () => {
+  /** The loss of a batch is its number plus the rank. */
+  function expectLosses(place: Place, steps: readonly number[]): void {
+    expect(place.rows('latest', '--metric', 'loss')).toMatchObject(
+      steps.map((step, batch) => ({ step, min: batch, max: batch + 1, count: 2 })),
+    )
+  }
+
+  it('merges the batches of a Python job, and warns once of each problem', async () => {
     const place = new WheelPlace({ RANKZERO_EXIT_TIMEOUT: '60', RANKZERO_PROVENANCE: 'no' })
     onTestFinished(() => place.dispose())
     const trainer = `
@@ -163,7 +193,7 @@ def start(name, value, others):
 wandb.init()
 for epoch in range(5):
     for batch in range(2):
-        wandb.log({"loss": 1})
+        wandb.log({"loss": 2 * epoch + batch + int(os.environ["RANK"])})
     if os.environ["RANK"] == "0":
         wandb.log({"accuracy": 1})
 together = multiprocessing.Barrier(2)
@@ -178,10 +208,11 @@ for value in (1, 2):
 `
     const flags = ['--take', 'wandb,tensorboard', '--nproc', '2']
     const done = await place.run(['run', ...flags, '--', join(BIN, 'python'), script(place, trainer)])
-    await expectWarnings(place, ok(done).stderr, [DRIFT, CHILDREN, REPEATS])
+    await expectWarnings(place, ok(done).stderr, [CHILDREN, REPEATS])
+    expectLosses(place, [0, 1, 3, 4, 6, 7, 9, 10, 12, 13])
   })
 
-  it('warns once of each problem of a Node job', async () => {
+  it('merges the batches of a Node job, and warns once of each problem', async () => {
     const place = new NpmPlace()
     onTestFinished(() => place.dispose())
     const trainer = `
@@ -203,9 +234,10 @@ if (process.send) {
   process.disconnect()
 } else {
   for (let epoch = 0; epoch < 2; epoch++) {
-    for (let batch = 0; batch < 2; batch++) run.log({ loss: 1 })
+    for (let batch = 0; batch < 2; batch++) run.log({ loss: 2 * epoch + batch + run.rank })
     for (let batch = 0; run.rank === 0 && batch < 3; batch++) run.log({ accuracy: 1 })
   }
+  for (let call = 0; call <= run.rank; call++) run.log({ extra: call })
   if (run.rank === 0) {
     for (const child of [await start('reward', '1'), await start('reward', '2')]) await finish(child)
     for (const value of ['1', '2']) await finish(await start('trial', value))
@@ -214,6 +246,7 @@ if (process.send) {
 await run.end()
 `
     const done = await place.node(trainer, 'train.js', ['run', '--nproc', '2', '--'])
-    await expectWarnings(place, ok(done).stderr, [DRIFT, CHILDREN])
+    await expectWarnings(place, ok(done).stderr, [UNEQUAL, CHILDREN])
+    expectLosses(place, [0, 1, 5, 6])
   })
 })

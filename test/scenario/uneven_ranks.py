@@ -61,9 +61,8 @@ def records_of(api, rank, size, calls):
         journal = client.journal()
     finally:
         client.doCleanups()
-    layouts = {layout["id"]: layout["names"] for layout in journal.bodies(Kind.layout)}
-    counted = [body["countedLayout"] for body in journal.bodies(Kind.facts) if "countedLayout" in body]
-    return {"logged": journal.logged, "counted": [layouts[layout] for layout in counted]}
+    marks = [record.get("mark", 0) for record in journal.records if record["kind"] == Kind.values]
+    return [[step, values, mark] for (step, values), mark in zip(journal.logged, marks)]
 
 
 api, jobs = json.load(sys.stdin)
