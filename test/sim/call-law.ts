@@ -1,5 +1,5 @@
 /** Where calls without a step may be stored, judged by what the trainers know of their batches. */
-import { MATCH_DOUBT_MS, MATCH_LONG_MS } from '../../lib/aggregator/limits.ts'
+import { MATCH_DOUBT_MS, MATCH_LONG_MS, MATCH_SHORT_MS } from '../../lib/aggregator/limits.ts'
 import { decoded } from '../../lib/query/reading.ts'
 import { points, rows } from '../../lib/query/tables/export-rows.ts'
 import { Placement, placementOf } from '../../lib/record/call-mark.ts'
@@ -106,13 +106,15 @@ export class CallLaw {
 
   /** Whether a call was logged so long before a lower rank's call, or its end, was stored. */
   #mayHaveTimedOut(lives: readonly Life[]): boolean {
-    return lives.some(({ rank, loop }) =>
+    return lives.some(({ rank, loop, well }) =>
       loop!.calls.some(({ batch, at }) =>
         lives.some((lower) => {
           if (lower.rank >= rank) return false
           const decidedAt =
             this.#storedAt(lower, batch)?.at ?? this.#laws.endedAt.get(lower.journal.sender.instance)
-          return (decidedAt ?? Infinity) - at >= 0.95 * (batch === 0 ? MATCH_DOUBT_MS : MATCH_LONG_MS)
+          // The calls of a failed process wait only briefly, so that the status shows the failure.
+          const limit = !well ? MATCH_SHORT_MS : batch === 0 ? MATCH_DOUBT_MS : MATCH_LONG_MS
+          return (decidedAt ?? Infinity) - at >= 0.95 * limit
         }),
       ),
     )

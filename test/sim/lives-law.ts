@@ -57,7 +57,8 @@ export class LivesLaw {
       if (before.jobRole !== after.jobRole || before.pool === true) continue
       // Wall clocks order lives, and may have been set back.
       if (before.startedAt >= after.startedAt || older.owner.diedAt > younger.owner.bornAt) continue
-      if (laws.ledgers.some((file) => laws.account(file).ended.has(other))) continue
+      const accounts = laws.ledgers.map((file) => laws.account(file))
+      if (accounts.some(({ ended, ending }) => ended.has(other) || ending.has(other))) continue
       laws.broken('the older life is settled first', `${instance} is announced, ${other} has no END`)
     }
   }
