@@ -29,19 +29,19 @@ interface Call {
 type Journal = [step: number, values: Values, mark: number][]
 
 const designs = fc.record({
-    ranks: fc.integer({ min: 2, max: 4 }),
-    epochs: fc.integer({ min: 2, max: 4 }),
-    batches: fc.integer({ min: 2, max: 12 }),
-    /** Who differs: one rank, or none. */
-    odd: fc.constantFrom(0, 0, 0, 1, null),
-    passesSteps: fc.constantFrom(false, false, false, true),
-    evaluationBatches: fc.constantFrom(0, 1, 1, 3, 20),
-    sharesEpoch: fc.boolean(),
-    logsInitialValue: fc.boolean(),
-    logsMoreKeys: fc.boolean(),
-    /** Without a clock, this is ambiguous. */
-    hasFewerBatches: fc.constantFrom(false, false, false, true),
-  })
+  ranks: fc.integer({ min: 2, max: 4 }),
+  epochs: fc.integer({ min: 2, max: 4 }),
+  batches: fc.integer({ min: 2, max: 12 }),
+  /** Who differs: one rank, or none. */
+  odd: fc.constantFrom(0, 0, 0, 1, null),
+  passesSteps: fc.constantFrom(false, false, false, true),
+  evaluationBatches: fc.constantFrom(0, 1, 1, 3, 20),
+  sharesEpoch: fc.boolean(),
+  logsInitialValue: fc.boolean(),
+  logsMoreKeys: fc.boolean(),
+  /** Without a clock, this is ambiguous. */
+  hasFewerBatches: fc.constantFrom(false, false, false, true),
+})
 type Design = typeof designs extends fc.Arbitrary<infer One> ? One : never
 
 /** The loss of a batch is its number, so a row that mixes batches has several values. */
@@ -68,7 +68,7 @@ function callsOf(design: Design, rank: number): Call[] {
 function nodeJournal(calls: readonly Call[]): Journal {
   const journal = new FakeJournal()
   const recorder = new Recorder(journal, () => {})
-  recorder.hasPeers = true
+  recorder.marks.hasPeers = true
   for (const { values, step } of calls) recorder.log(values, step)
   return journal.records.map(({ names, values, step, mark = 0 }) => [
     step,
@@ -102,16 +102,26 @@ async function ingest(journals: readonly Journal[]): Promise<{ desk: Desk; warni
   const options = { state: desk.state, committer, clock: () => desk.now, report: fail }
   const matching = new MatchQueues(options)
   const checks = new RowChecks(options, (firstMember) => matching.reports(firstMember))
-  const served = { ...run, matching, key: () => null, open: () => true, state: () => 'live' }
+  const served = { ...run, matching, key: () => 'k', open: () => true, state: () => 'live' }
   const intake = new Intake(served, desk.state, committer, fail)
   const send = <Type extends FrameType>(type: Type, body: Bodies[Type]): void => {
     intake.take(encodeFrame(type, 1, body), desk.now, () => {})
     committer.flush()
   }
   const instances = ranks.map(({ origin }) => ({ origin, first: 1, next: 1, logged: 0, ledger: null }))
-  send('HELLO', { agent: 'ab', host: 'n0', pid: 2, run: null, meeting, protocol: 1, sentAt: desk.now, instances })
+  send('HELLO', {
+    agent: 'ab',
+    host: 'n0',
+    pid: 2,
+    run: null,
+    meeting,
+    protocol: 1,
+    sentAt: desk.now,
+    instances,
+  })
   for (const one of ranks.toReversed()) {
-    for (const [step, values, mark] of journals[one.origin.rank]!) one.log(values, step, { time: ++one.time, mark })
+    for (const [step, values, mark] of journals[one.origin.rank]!)
+      one.log(values, step, { time: ++one.time, mark })
     send('BATCH', one.blob())
   }
   const departure = { exit: 0, signal: null, cause: 'end-record' } as const
@@ -138,9 +148,15 @@ it.each(['node', 'python', 'wandb', 'comet', 'tensorboard', 'mlflow'])(
       const about = JSON.stringify(design)
       const isUnequal = design.hasFewerBatches && design.odd !== null
       const kinds = warnings.map(({ kind }) => kind)
-      expect(kinds, about).toEqual(isUnequal && !design.passesSteps ? ['unequal-calls'] : [])
-      expect([...points(desk.ledger, { metric: 'loss' })], about).toHaveLength(journals.flatMap(lossesOf).length)
-      if (isUnequal) continue
+      // Where each name is a call, the evaluations of one rank are further calls of `epoch`.
+      const hasMoreEpochs = design.sharesEpoch && design.evaluationBatches > 0 && design.odd !== null
+      const isAmbiguous = ['tensorboard', 'mlflow'].includes(api) && hasMoreEpochs && !design.passesSteps
+      if (!isAmbiguous)
+        expect(kinds, about).toEqual(isUnequal && !design.passesSteps ? ['unequal-calls'] : [])
+      expect([...points(desk.ledger, { metric: 'loss' })], about).toHaveLength(
+        journals.flatMap(lossesOf).length,
+      )
+      if (isUnequal || (isAmbiguous && api !== 'mlflow' && kinds.length > 0)) continue
       const [first, second] = journals.map(lossesOf)
       drifted += Number(String(first) !== String(second))
       expect([...rows(desk.ledger, { metric: 'loss' })], about).toMatchObject(

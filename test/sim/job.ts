@@ -167,8 +167,9 @@ export class Job {
       const fork = request && { forkFrom: request.from, forkStep: request.step, forkState: request.at }
       const open = { source: 'test', config: { rank }, ...key === null ? {} : { key }, ...fork }
       journal.say(Kind.open, open, this.world.wall(node))
-      const hasAxes = life.loop === undefined && (this.logsEpochs(life) || this.savesStates(life))
-      const bare = { step: from, rule: 2, ...hasAxes && { metrics: ['loss', 'acc', 'lr', 'val'] } }
+      const hasAxes = life.loop !== undefined || this.logsEpochs(life) || this.savesStates(life)
+      const metrics = ['loss', 'acc', 'lr', 'val', ...stepless === undefined ? [] : ['batch', 'reward']]
+      const bare = { step: from, rule: 2, ...hasAxes && { metrics } }
       const call = part.state === undefined ? bare : { state: part.state }
       if (part.rewinds) journal.say(Kind.resume, call, this.world.wall(node))
       this.train(life)
