@@ -11,6 +11,7 @@ from rankzero._reader import frames
 from rankzero._reader.columns import Sent
 
 TYPES = {"metric": "dict", "role": "dict", "step": "f64", "value": "f64", "time": "f64", "superseded": "i32"}
+TYPES["rejected"] = "dict"
 STARTED_MS = 5000
 VALUES = [0.5, 3, -7, 2**53 - 1, 2.0**53, float("inf")]
 
@@ -19,9 +20,11 @@ def frame_of(records, names):
     """As in the command, each frame has its own codes for texts."""
     columns = []
     for name in names:
-        cells = [one[name] for one in records]
-        texts = list(dict.fromkeys(cells)) if TYPES[name] == "dict" else []
-        numbers = array("d" if TYPES[name] == "f64" else "i", map(texts.index, cells) if texts else cells)
+        cells = [one.get(name) for one in records]
+        texts = list(dict.fromkeys(filter(None, cells))) if TYPES[name] == "dict" else []
+        if TYPES[name] == "dict":
+            cells = [-1 if cell is None else texts.index(cell) for cell in cells]
+        numbers = array("d" if TYPES[name] == "f64" else "i", cells)
         columns.append(Sent(memoryview(numbers).cast("B"), texts))
     described = [{"name": name, "type": TYPES[name]} for name in names]
     return frames.Frame({"length": len(records), "columns": described}, columns)
@@ -39,6 +42,7 @@ def scan(logged, ranks, has_superseded, frame_rows):
     for row in rows:
         points += [{**row, "time": STARTED_MS + 1000 * row["step"], "superseded": 0}] * ranks
         points += [{**row, "time": 1, "superseded": 1}] * has_superseded
+        points += [{**row, "time": 2, "superseded": 0, "rejected": "unmatched"}] * has_superseded
 
     def answer(arguments):
         names = [one[len("--column=") :] for one in arguments if one.startswith("--column=")]
