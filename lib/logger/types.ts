@@ -52,7 +52,8 @@ export interface LogOptions<Count = any> {
   /**
    * Training step, an integer from 0 to 2^53-1. A call with an invalid step is dropped. Defaults to the step
    * of the previous call, or the next step if one of these metrics already has a value there. The first step
-   * is 0, the step after `lastStep`, or the step passed to `resume()`.
+   * is 0, the step after `lastStep`, or the step passed to `resume()`. With several ranks, a call without a
+   * step is stored at the step of the same call on the lowest rank that makes it.
    */
   step?: Count
   /**

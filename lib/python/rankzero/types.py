@@ -117,7 +117,8 @@ class Run:
                 dicts are flattened: `{"val": {"loss": 1}}` logs `val/loss`.
             step: The training step, from 0 to 2^53-1. By default, the step of the previous call, or the next
                 step if one of these metrics already has a value there. The first step is 0, the one
-                after `last_step`, or the one passed to `resume`.
+                after `last_step`, or the one passed to `resume`. With several ranks, a call without a step
+                is stored at the step of the same call on the lowest rank that makes it.
             weight: The weight of these values in the mean over ranks, such as the batch size. Defaults to 1.
         """
         raise NotImplementedError
