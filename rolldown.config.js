@@ -13,7 +13,7 @@ const ENTRIES = [
   'agent/index', 'aggregator/commit', 'artifact/registry', 'state/index', 'aggregator/intake', 'journal/index',
   'journal/process', 'launch/console/pipes', 'ledger/index', 'ledger/ledger', 'ledger/lockdb',
   'daemon/spawn', 'indexer/index', 's3/index', 'transport/index', 'ui/model/core-frame', 'wire/index',
-  'agent/limits', 'base/limits', 'daemon/limits', 'indexer/limits', 'state/limits',
+  'agent/limits', 'base/limits', 'daemon/limits', 'indexer/limits', 'state/limits', 'record/call-mark',
 ]
 // Segments use a few functions of hyparquet, which as packages would load a dozen modules.
 const isOurs = (id) => /^([./]|zod(\/|$)|hyparquet(-writer)?\/src\/|hyparquet$)/.test(id)

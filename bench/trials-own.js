@@ -30,6 +30,11 @@ const SCALES = [
     budgets: { cpu: '≤ 80', named: '≤ 30' },
   },
   {
+    name: 'stepless-4096', what: 'as scale-indexed-4096, but the ranks pass no step and count differently',
+    args: { ranks: 4096, seconds: 80, stepless: 1, ...INDEXED },
+    budgets: { cpu: '≤ 95', named: '≤ 30' },
+  },
+  {
     name: 'indexed-16384', what: '16,384 ranks × 50 metrics × 1 step/s, one slow; clocks at half speed',
     args: { ranks: 16384, seconds: 72, slowdown: 2, ...INDEXED, sync: 0 },
     budgets: { named: '≤ 60' },

@@ -13,6 +13,7 @@ import { SimulatedProbe } from './scale-probe.js'
 const plan = JSON.parse(process.argv[2])
 const { nodes, ranksPerNode, metrics, rate, seconds, stepsPerBatch, sendMs, beatMs } = plan
 const { BatchBuilder, decodeFrame, encodeFrame, PROTOCOL_VERSION } = await importDist('wire/index.js')
+const { markOf, Placement } = await importDist('record/call-mark.js')
 const { connectDealer, readKeys } = await importDist('transport/index.js')
 const {
   FLIGHT_BYTES_MAX, RECONNECT_MS_MAX, RECONNECT_MS_MIN,
@@ -33,6 +34,8 @@ const keys = readKeys(plan.secret)
 const world = nodes * ranksPerNode
 const values = Float64Array.from({ length: 4096 + metrics }, () => Math.fround(Math.random()))
 
+const variantOf = (rank) => rank === 0 ? 0 : 1 + rank % (VARIANTS - 1)
+
 /** Batch k of a rank with the values of `variant`; the first defines the layout. */
 const templates = new Map()
 function template(variant, k) {
@@ -49,7 +52,9 @@ function template(variant, k) {
   for (let i = 0; i < stepsPerBatch; i++) {
     const step = k * stepsPerBatch + i
     const at = (step * 17 + variant * 251) % 4096
-    builder.values(seq++, LAYOUT, step, NaN, plan.startAt + step * 1000 / rate, values, at, metrics)
+    const own = plan.stepless && variant !== 0 ? step + 1 : step
+    const mark = plan.stepless ? markOf(Placement.counted, step + 1) : 0
+    builder.values(seq++, LAYOUT, own, NaN, plan.startAt + step * 1000 / rate, values, at, metrics, mark)
   }
   templates.set(key, blob = builder.finish())
   return blob
@@ -88,7 +93,7 @@ class Rank {
   }
 
   frame(term) {
-    const blob = template(this.rank % VARIANTS, this.next).slice()
+    const blob = template(variantOf(this.rank), this.next).slice()
     blob.set(this.id, INSTANCE_AT)
     const end = blob.length - 4
     new DataView(blob.buffer).setUint32(end, crc32(blob.subarray(0, end)), true)
@@ -177,7 +182,7 @@ class Node {
     rank.ended ||= ended === true
     if (seq <= rank.acked) return
     for (let k = after(rank.acked); k < after(seq); k++) {
-      this.flying -= template(rank.rank % VARIANTS, k).length
+      this.flying -= template(variantOf(rank.rank), k).length
     }
     rank.acked = seq
   }

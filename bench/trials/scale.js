@@ -20,6 +20,8 @@ const DEFAULTS = {
   stragglerMs: 0, goneNodes: 0, restart: 0,
   /** This rank computes three times as long as the others from that second on; -1: none does. */
   slowRank: -1, slowAtS: 10,
+  /** 1: the ranks pass no step, and all but rank 0 count one too many, so every batch is rewritten. */
+  stepless: 0,
   /** 1: `rankzero sync` indexes what the aggregator has left, and its CPU is added. */
   sync: 0,
   /** The steady state is measured from this second on; 0: not at all. */

@@ -37,7 +37,7 @@ describe('what was built is what is read', () => {
   it('with the records that belong to no row apart from the others', () => {
     fc.assert(fc.property(instanceArb, recordsArb, (instance, records) => {
       const batch = decodeBatch(build(instance, records))
-      const apart = records.filter((one) => 'mark' in one && placementOf(one.mark ?? 0) === Placement.unmatched)
+      const apart = records.filter((r) => 'mark' in r && placementOf(r.mark ?? 0) === Placement.unmatched)
       expect(recordsOf({ ...batch, groups: [], payloads: [] })).toStrictEqual(apart)
     }), { numRuns: rounds(200) })
   })

@@ -1,4 +1,4 @@
-/** What the matcher knows of one process beyond its log of calls. None of it outlives the aggregator. Pure. */
+/** What the matcher knows of one process beyond its log of calls. It is lost in a restart. Pure. */
 import { valueAt } from '../../base/assert.ts'
 import { tickOf } from '../../record/call-mark.ts'
 import { includes, type CallKind, type CallLog, type NamesOf } from '../../state/calls/call-logs.ts'
@@ -11,6 +11,7 @@ import { overlap, pairOf, type Pair } from './core-pairs.ts'
 /** A pair, and how many kinds of either process it takes into account. */
 interface KnownPair {
   pair: Pair | null
+  measure: string | undefined
   mine: number
   theirs: number
 }
@@ -21,6 +22,24 @@ interface Relation {
   beats: Pair[]
   calls: number
   kinds: number
+}
+
+/** The next call of a process, whose step is to be decided. */
+export interface Question {
+  caller: Caller
+  call: ValuesCall | PayloadCall
+  kind: CallKind
+  tick: number
+  /** How long the call has waited. Infinity: it must be decided now. */
+  waitedMs: number
+  /** Nothing more will come from the process. */
+  isComplete: boolean
+}
+
+/** The batch of a surplus call. */
+export interface Claim {
+  anchor: number | null
+  tick: number
 }
 
 /** A process needs one leader for each pipeline stage, and others only for a moment. */
@@ -45,8 +64,8 @@ export class Caller {
   reportsLoss = false
   /** The highest tick that has arrived, also in calls that still wait. */
   seenTick: number
-  /** For a leader: the rows that surplus calls of other ranks have taken, with the anchors of those calls. */
-  claims: Map<string, number> | null = null
+  /** For a leader: the rows that surplus calls of other ranks have taken. */
+  claims: Map<string, Claim> | null = null
   readonly #seen = new Map<CallKind, number>()
   readonly #relations = new Map<Caller, Relation>()
   readonly #commonNames = new Map<CallKind, { names: string[]; kinds: number }>()
@@ -54,6 +73,7 @@ export class Caller {
   readonly #labels = new Set<string>()
   readonly #columns = new Map<number, ReadonlyMap<string, number>>()
   #lastSeen: ValuesCall | null = null
+  #seenBefore: ValuesCall | null = null
 
   constructor(member: Member, log: CallLog, namesOf: NamesOf) {
     this.member = member
@@ -76,8 +96,11 @@ export class Caller {
     this.#seen.set(kind, (this.#seen.get(kind) ?? 0) + 1)
     this.seenTick = Math.max(this.seenTick, tickOf(call.mark))
     if (call.type !== 'values') return
-    for (const name of this.log.hasDrifted ? [] : this.commonMeasures(kind))
-      if (this.repeats(name, this.#lastSeen, call)) this.#labels.add(name)
+    const [last, before] = [this.#lastSeen, this.#seenBefore]
+    for (const name of this.#commonMeasures(kind))
+      if (this.repeats(name, last, call) || (last !== null && this.repeats(name, before, last)))
+        this.#labels.add(name)
+    this.#seenBefore = last
     this.#lastSeen = call
   }
 
@@ -98,7 +121,7 @@ export class Caller {
   }
 
   /** The names that a kind has in common with different calls, as `loss` is in the calls of several tasks. */
-  commonMeasures(kind: CallKind): readonly string[] {
+  #commonMeasures(kind: CallKind): readonly string[] {
     const { kinds } = this.log
     if (kinds.length === 1) return []
     const known = this.#commonNames.get(kind) ?? { names: [], kinds: 0 }
@@ -117,15 +140,17 @@ export class Caller {
     const { pairs } = this.#relationTo(leader)
     const [mine, theirs] = [this.log.kinds, leader.log.kinds]
     const known = pairs.get(kind)
-    if (known?.mine === mine.length && known.theirs === theirs.length) return known.pair
+    const [measure] = this.#commonMeasures(kind)
+    const isValid = known !== undefined && known.measure === measure
+    if (isValid && known.mine === mine.length && known.theirs === theirs.length) return known.pair
     const isAffected =
-      known === undefined ||
+      !isValid ||
       [...mine.slice(known.mine), ...theirs.slice(known.theirs)].some(
         ({ names }) => overlap(names, kind.names) > 0,
       )
-    const pair = isAffected ? pairOf(kind, this.log, leader.log) : known.pair
+    const pair = isAffected ? pairOf(kind, this.log, leader.log, measure) : known.pair
     if (pair?.isPartial === true) pair.isIgnored ||= known?.pair?.isIgnored === true
-    pairs.set(kind, { pair, mine: mine.length, theirs: theirs.length })
+    pairs.set(kind, { pair, measure, mine: mine.length, theirs: theirs.length })
     return pair
   }
 

@@ -18,7 +18,7 @@ export interface Pair {
 
 /** A call of the leader, or why there is none. */
 export type Partner =
-  | { is: 'found'; step: number }
+  | { is: 'found'; place: number; step: number }
   /** The leader has gone on without it. `place` is where it would have been among the leader's calls. */
   | { is: 'skipped'; place: number }
   /** The leader has not come so far. `isRare`: the call is placed by a beat, which the leader has made. */
@@ -40,8 +40,15 @@ export function variantsOf(kind: CallKind, { kinds }: CallLog): [CallKind, ...Ca
   return [core, ...kinds.filter((one) => one !== core && includes(one.names, core.names))]
 }
 
-/** Null if the leader has made no such call. */
-export function pairOf(kind: CallKind, log: CallLog, leader: CallLog): Pair | null {
+/**
+ * Null if the leader has made no such call.
+ *
+ * @param measure A name that makes all calls with it one kind.
+ */
+export function pairOf(kind: CallKind, log: CallLog, leader: CallLog, measure?: string): Pair | null {
+  const measuring = ({ kinds }: CallLog): CallKind[] => kinds.filter(({ names }) => names.has(measure ?? ''))
+  if (measure !== undefined && measuring(leader).length > 0)
+    return { mine: measuring(log), theirs: measuring(leader), isPartial: false, isIgnored: false }
   const mine = variantsOf(kind, log)
   const { names } = mine[0]
   const whole = leader.kinds.filter((one) => includes(one.names, names))
@@ -71,7 +78,7 @@ function countInTick(kinds: readonly CallKind[], tick: number): number {
   return calls
 }
 
-function countBefore(kinds: readonly CallKind[], place: number): number {
+export function countBefore(kinds: readonly CallKind[], place: number): number {
   let calls = 0
   for (const { places } of kinds) calls += countBelow(places, place)
   return calls
@@ -153,7 +160,7 @@ function partnerAt({ pair }: Position, place: number, end: number, isRare: boole
   if (place >= end) return end < Infinity ? { is: 'skipped', place: end } : { is: 'behind', isRare }
   const step = stepAt(pair.theirs, place)
   if (Number.isNaN(step)) return { is: 'forgotten' }
-  return step === NO_ROW ? { is: 'skipped', place } : { is: 'found', step }
+  return step === NO_ROW ? { is: 'skipped', place } : { is: 'found', place, step }
 }
 
 /** Calls that are looked at before and after a place. A surplus call never goes further from its batch. */

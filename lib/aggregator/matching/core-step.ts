@@ -3,32 +3,21 @@
  *
  * docs/contributing/merging.md#calls-without-a-step has the rules.
  */
+import { least } from '../../base/extremes.ts'
 import { Placement, placementOf } from '../../record/call-mark.ts'
 import { NO_ROW, type CallKind } from '../../state/calls/call-logs.ts'
-import type { PayloadCall, ValuesCall } from '../../state/calls/marked-calls.ts'
 import { MATCH_DOUBT_MS, MATCH_FIRST_CALLS, MATCH_LONG_MS, MATCH_SHORT_MS } from '../limits.ts'
-import type { Caller } from './core-caller.ts'
+import type { Caller, Question } from './core-caller.ts'
 import {
+  countBefore,
   lastStepOf,
   partnerOf,
-  tickAtStep,
   totalOf,
   variantsOf,
   type Pair,
   type Partner,
 } from './core-pairs.ts'
 import { surplusStep } from './core-surplus.ts'
-
-export interface Question {
-  caller: Caller
-  call: ValuesCall | PayloadCall
-  kind: CallKind
-  tick: number
-  /** How long the call has waited. Infinity: it must be decided now. */
-  waitedMs: number
-  /** Nothing more will come from the process. */
-  isComplete: boolean
-}
 
 export interface Wait {
   /** A call of this process, or its end, may end the wait early. */
@@ -60,19 +49,22 @@ export function stepOf(question: Question, leaders: Leaders): Answer {
   let curveEnd: number | null = null
   for (let next = leaders.next(caller, kind, -1); next; next = leaders.next(caller, kind, rankOf(next[0]))) {
     const [leader, pair] = next
-    const wait = pair.isPartial && totalOf(pair.mine) === 0 ? waitForNewNames(question, leaders) : null
+    const wait = pair.isPartial && isNew(pair.mine) ? waitForNewNames(question, leaders) : null
     const answer = wait ?? follow(question, leader, pair)
     if (answer === 'ended') curveEnd = Math.max(curveEnd ?? -1, lastStepOf(pair.theirs))
     else if (answer !== 'ignored') return answer
   }
   if (curveEnd !== null) return continueCurve(question, curveEnd)
-  const isNew = kind.places.length === 0 && totalOf(variantsOf(kind, caller.log)) === 0
-  const wait = isNew ? waitForNewNames(question, leaders) : null
+  const wait =
+    isNew([kind]) && isNew(variantsOf(kind, caller.log)) ? waitForNewNames(question, leaders) : null
   if (wait !== null) return wait
   if (isAttached(call)) return attachedStep(caller, call)
   // An ignored leader may have moved its first calls.
   return caller.log.hasDrifted && kind.pinned === 0 ? Math.max(call.step, kind.lastStep + 1) : call.step
 }
+
+const isNew = (kinds: readonly CallKind[]): boolean =>
+  kinds.every(({ places, pinned }) => places.length === pinned)
 
 export const isAttached = ({ mark }: Question['call']): boolean => placementOf(mark) === Placement.attached
 
@@ -133,52 +125,50 @@ function follow(question: Question, leader: Caller, pair: Pair): Answer | 'ended
   const beat = caller.beatWith(leader, kind)
   const isRarer = beat !== null && caller.seen(beat.mine) > caller.seen(pair.mine)
   const partner = partnerOf({ log: caller.log, leader: leader.log, tick, pair, beat, isRarer })
-  const isOwnStep = partner.is === 'found' && partner.step === call.step
-  const lockstep = isOwnStep ? null : inLockstep(question, leader)
-  if (lockstep !== null) return lockstep
   const wait = pair.isPartial ? checkPartial(question, leader, pair, partner) : null
   if (wait !== null || pair.isIgnored) return wait ?? 'ignored'
   if (partner.is === 'forgotten') return withoutLeader(question)
   if (partner.is === 'found') {
+    const isOwnStep = partner.step === call.step
+    // A surplus call has taken that row.
+    if (isRarer && !isOwnStep && partner.step === lastStepOf(pair.mine))
+      return skipped(question, leader, partner.place, isRarer)
     const isFirstMove = !isOwnStep && !caller.log.hasDrifted
     const delay = isFirstMove ? waitForOwnCalls(question, MATCH_SHORT_MS) : null
     caller.isImpatient = false
     return delay ?? anchored(question, leader, partner.step)
   }
   if (partner.is === 'skipped') return skipped(question, leader, partner.place, isRarer)
-  const end = leader.log.ticks.length
-  if (leader.member.hasEnded) return partner.isRare ? skipped(question, leader, end, isRarer) : 'ended'
-  const delay = waitFor(question, leader, patienceFor(leader))
-  if (delay !== null) return delay
-  caller.isImpatient ||= question.waitedMs < Infinity
-  const isNear = leader.log.tick === tick && (partner.isRare || tick > 0)
-  return isNear && caller.log.hasDrifted ? skipped(question, leader, end, isRarer) : withoutLeader(question)
+  return behind(question, leader, partner.isRare, isRarer)
 }
 
-/**
- * Ranks that train on different tasks log one `loss` with other names beside it. While the count of a process
- * has been right, the leader's call at its step is therefore its partner if it has such a name.
- */
-function inLockstep(question: Question, leader: Caller): Answer | null {
-  const { caller, call, kind, tick } = question
-  const names = caller.log.hasDrifted ? [] : caller.commonMeasures(kind)
-  if (names.length === 0) return null
-  const kinds = leader.log.kinds.filter((one) => names.some((name) => one.names.has(name)))
-  if (tickAtStep(leader.log, kinds, call.step, caller.log.ticks.length) === tick)
-    return anchored(question, leader, call.step)
-  const isBehind = leader.log.step < call.step && leader.log.tick <= tick && !leader.member.hasEnded
-  return isBehind ? waitFor(question, leader, patienceFor(leader)) : null
+/** @param isRare The leader has made the beat before this call. */
+function behind(question: Question, leader: Caller, isRare: boolean, isRarer: boolean): Answer | 'ended' {
+  const { caller, tick } = question
+  const { tick: theirTick, step: theirStep, ticks } = leader.log
+  const isInBatch = isRare || (tick > 0 && theirTick === tick && (caller.anchor?.step ?? 0) <= theirStep)
+  if (leader.member.hasEnded)
+    return isRare || (isInBatch && isRarer) ? skipped(question, leader, ticks.length, isRarer) : 'ended'
+  const wait = waitFor(question, leader, patienceFor(leader))
+  if (wait !== null) return wait
+  caller.isImpatient ||= question.waitedMs < Infinity
+  return isInBatch && caller.log.hasDrifted
+    ? skipped(question, leader, ticks.length, isRarer)
+    : withoutLeader(question)
 }
 
 /** A leader with only some of the names counts if it logs them from the start, and over half as often. */
 function checkPartial(question: Question, leader: Caller, pair: Pair, partner: Partner): Wait | null {
   const { caller, call, tick } = question
   const firstTick = (kinds: readonly CallKind[]): number =>
-    Math.min(...kinds.map((one) => (one.firstTick < 0 ? tick : one.firstTick)))
+    least(kinds.map((one) => (one.firstTick < 0 ? tick : one.firstTick)))
   const goesBack = partner.is === 'found' && partner.step <= lastStepOf(pair.mine)
-  pair.isIgnored = goesBack || firstTick(pair.theirs) > firstTick(pair.mine)
+  const isSparse =
+    partner.is === 'skipped' && 2 * countBefore(pair.theirs, partner.place) <= totalOf(pair.mine) + 1
+  pair.isIgnored = goesBack || isSparse || firstTick(pair.theirs) > firstTick(pair.mine)
   const isCertain =
-    partner.is === 'found' && (tick > 0 || partner.step === call.step || caller.log.hasDrifted)
+    partner.is === 'skipped' ||
+    (partner.is === 'found' && (tick > 0 || partner.step === call.step || caller.log.hasDrifted))
   if (pair.isIgnored || isCertain || 2 * totalOf(pair.theirs) > caller.seen(pair.mine)) return null
   const wait = leader.member.hasEnded ? null : waitFor(question, leader, MATCH_DOUBT_MS)
   pair.isIgnored =

@@ -2,9 +2,8 @@
 import { NO_ROW, type CallKind, type CallLog } from '../../state/calls/call-logs.ts'
 import { countBelow, numberAt } from '../../state/calls/series.ts'
 import { MATCH_CLAIMS_MAX } from '../limits.ts'
-import type { Caller } from './core-caller.ts'
+import type { Caller, Claim, Question } from './core-caller.ts'
 import { lastStepOf, overlap, stepAt, tickAtStep } from './core-pairs.ts'
-import type { Question } from './core-step.ts'
 
 /**
  * The step of the previous matched call, or the next one that is free. NO_ROW if another batch has that row.
@@ -23,24 +22,25 @@ export function surplusStep(
   const names = measuredNames(question)
   const having = ({ kinds }: CallLog): CallKind[] => kinds.filter((one) => overlap(one.names, names) > 0)
   const [anchor, theirs] = [anchorOf(question, leader.log), having(leader.log)]
-  const claims = (leader.claims ??= new Map<string, number>())
+  const claims = (leader.claims ??= new Map<string, Claim>())
   const [name] = [...names].sort()
   for (let step = Math.max(anchor ?? call.step, lastStepOf(having(caller.log)) + 1); ; step++) {
-    const [row, batch] = [`${step} ${name}`, anchor ?? -1 - tick]
-    if ((claims.get(row) ?? batch) !== batch) continue
-    const theirTick = tickAtStep(leader.log, theirs, step, place)
+    // The main loop fills the leader's steps, so a further batch of it would stand for another one.
+    if (isMostFrequent && step !== anchor) return NO_ROW
     // Between the same two matched calls, ranks that count alike have one batch, whatever the clock says.
-    const isSameBatch =
-      step === anchor && (theirTick === tick || (step === call.step && !caller.log.hasDrifted))
-    if (theirTick !== null && !isSameBatch) {
+    const countsAlike = step === call.step && step === caller.anchor?.step && !caller.log.hasDrifted
+    const isSameTick = (other: number): boolean => other === tick || countsAlike
+    const row = `${step} ${name}`
+    const claim = claims.get(row)
+    if (claim !== undefined && !(claim.anchor === anchor && isSameTick(claim.tick))) continue
+    const theirTick = tickAtStep(leader.log, theirs, step, place)
+    if (theirTick !== null && !(step === anchor && isSameTick(theirTick))) {
       if (theirTick < tick) continue
       return NO_ROW
     }
     if (step !== anchor && step >= leader.log.step && !leader.member.hasEnded) return null
-    // The leader has gone on, so a further batch of the main loop must not extend its curve.
-    if (step > leader.log.step && isMostFrequent) return NO_ROW
     if (claims.size >= MATCH_CLAIMS_MAX) claims.delete(claims.keys().next().value ?? '')
-    claims.set(row, batch)
+    claims.set(row, { anchor, tick })
     return step
   }
 }

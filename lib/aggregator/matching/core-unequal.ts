@@ -1,4 +1,4 @@
-/** Finds ranks without a common clock whose numbers of calls differ, so that their order proves nothing. Pure. */
+/** Finds ranks without a common clock whose numbers of calls differ, which is ambiguous. Pure. */
 import { shownName } from '../../state/calls/marked-calls.ts'
 import { totalOf } from './core-pairs.ts'
 import type { Member } from '../../state/model.ts'

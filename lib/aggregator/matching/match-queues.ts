@@ -79,12 +79,15 @@ export class MatchQueues implements Part {
   readonly #queues = new Map<Member, Queue>()
   /** By the process for whose next call they wait. */
   readonly #waiters = new Map<Member, Set<Queue>>()
+  readonly #bytesMax: number
   #bytes = 0
   #archives = 0
   #mustRetryAll = false
   #timer: NodeJS.Timeout | undefined
 
-  constructor({ state, committer, clock }: QueueOptions) {
+  /** @param bytesMax Of all waiting frames. */
+  constructor({ state, committer, clock }: QueueOptions, bytesMax = MATCH_WAITING_BYTES_MAX) {
+    this.#bytesMax = bytesMax
     this.#state = state
     this.#committer = committer
     this.#clock = clock
@@ -108,8 +111,8 @@ export class MatchQueues implements Part {
     if (queue.frames.length === 1 || queue.isComplete) this.#advance(queue, now)
     // A process waits at its end until its last record is acknowledged.
     if (queue.isComplete || queue.unstoredBytes >= MATCH_UNSTORED_BYTES) this.#store(queue, now)
-    for (const [oldest] of this.#bytes > MATCH_WAITING_BYTES_MAX ? this.#queues : [])
-      if (this.#bytes > 0.75 * MATCH_WAITING_BYTES_MAX) this.release(oldest, now)
+    for (const [oldest] of this.#bytes > this.#bytesMax ? this.#queues : [])
+      if (this.#bytes > 0.75 * this.#bytesMax) this.release(oldest, now)
   }
 
   /** Keeps the end of a process behind its waiting frames. False if it has none. */
@@ -361,6 +364,9 @@ const decideAt = (queue: Queue): number =>
 /** By so much the batches of two nodes can be apart in a large job (ms). */
 const transitMs = (member: Member): number => 1.5 * flushMsOf(member.unpack().origin.worldSize)
 
-/** Training may wait for the version of an artifact, and a person for an alert or a stop. */
+/** Training may wait for the version of an artifact or the step of a state, and a person for an alert. */
 const isAwaited = ({ kind, body }: Batch['payloads'][number]): boolean =>
-  kind === Kind.artifact || kind === Kind.event || (kind === Kind.facts && 'alert' in jsonOf(body))
+  kind === Kind.artifact ||
+  kind === Kind.resume ||
+  kind === Kind.event ||
+  (kind === Kind.facts && 'alert' in jsonOf(body))

@@ -48,7 +48,7 @@ export function numberAt({ length, runs }: Series, index: number): number {
   return run < 0 ? NaN : valueAt(runs, run + 1) + (index - valueAt(runs, run)) * valueAt(runs, run + 2)
 }
 
-/** How many numbers of an ascending series without negative ones are lower. NaN if that is no longer known. */
+/** How many numbers of an ascending series from 0 on are lower. NaN if that is no longer known. */
 export function countBelow({ length, runs }: Series, value: number): number {
   if (value <= 0 || length === 0) return 0
   const run = runBelow(runs, 1, value)
