@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest'
 const ROOT = join(import.meta.dirname, '..')
 const ROOMS = [
   'agent', 'aggregator', 'artifact', 'bounds', 'comet', 'delivery', 'drill', 'journal', 'launchers', 'ledger',
-  'lock', 'logger', 'power', 'python', 'query', 'scenario', 'security', 'session', 'sim', 'state',
+  'lock', 'logger', 'matching', 'power', 'python', 'query', 'scenario', 'security', 'session', 'sim', 'state',
   'transport', 'ui',
 ].join('|')
 const NAMED = new RegExp(`\`((?:${ROOMS})/[a-z.-]+)\``, 'g')

@@ -92,9 +92,9 @@ function* wasMoved(scope: Scope, saver: Member): Generator<void, boolean> {
         groups.some(({ marks }) => marks?.some((mark) => placementOf(mark) === Placement.moved))
     },
   )
-  for (const _ of reading) {
+  for (const pause of reading) {
     if (found.isMoved) break
-    yield
+    yield pause
   }
   return found.isMoved
 }

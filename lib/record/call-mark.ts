@@ -20,6 +20,8 @@ export const Placement = {
   moved: 5,
   /** The aggregator found no row for it. Its step is the one that its process counted. */
   unmatched: 6,
+  /** Its process numbers the values of each metric separately, as the MLflow drop-in does. */
+  numbered: 7,
 } as const
 export type Placement = (typeof Placement)[keyof typeof Placement]
 

@@ -13,7 +13,6 @@ import { greatest, least } from '../base/extremes.ts'
 import type { Best, Origin } from '../record/index.ts'
 import type { Follows, RunState } from '../record/run-state.ts'
 import type { BlockTable, Linked } from './rows/block-table.ts'
-import type { WaitingEntry } from './calls/waiting.ts'
 import type { Pace } from './membership/pace.ts'
 import type { Sample, View } from './rows/reduce.ts'
 import type { StepSet } from './steps.ts'
@@ -180,6 +179,14 @@ export interface Held {
   /** Records below it are repeated. */
   from: number
   points: number
+}
+
+/** A `waiting` note. `admitted` is what its process will have admitted once the frame is stored. */
+export interface WaitingEntry {
+  pos: number
+  lastSeq: number
+  admitted: number
+  isEnd: boolean
 }
 
 /** What an archive packs of a process. */

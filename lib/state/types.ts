@@ -10,7 +10,6 @@ import type { RunEvent } from '../record/run-event.ts'
 import type { ForkStatus, Overwritten, RowProblem } from '../record/run-status.ts'
 import type { Batch } from '../wire/index.ts'
 import type { OutboxNote } from './accounting/delivered.ts'
-import type { WaitingBody } from './calls/waiting.ts'
 import type { Run } from './steps.ts'
 
 export type { Batch, Entry, Row }
@@ -170,6 +169,14 @@ export interface EndedBody {
   estimated?: boolean
   /** Of those lost: their values were on the way from a device when the owner was killed. */
   underway?: number
+}
+
+export interface WaitingBody {
+  instance: InstanceId
+  lastSeq: number
+  points: number
+  /** A blob in base64, or the end of the process. */
+  frame: string | EndedBody
 }
 
 export type SealedBy = 'progress' | 'deadline' | 'memory' | 'drain'

@@ -21,14 +21,14 @@ class MarkedJournal extends FakeJournal {
     this.#add(record[2], this.records.at(-1)?.mark)
   }
 
-  override payload(kind: Kind, body: Record<string, any>): boolean {
+  override payload(kind: Kind, body: Record<string, unknown>): boolean {
     if (kind === Kind.counts || kind === Kind.asset) this.#add(body['step'], body['call'])
     if (kind === Kind.artifact) this.#add(body['current'], body['currentCall'])
-    if ('alert' in body) this.#add(body['alert'].step, body['call'])
+    if ('alert' in body) this.#add((body['alert'] as { step: unknown }).step, body['call'])
     return true
   }
 
-  #add(step: number | null, mark = 0): void {
+  #add(step: unknown, mark: unknown = 0): void {
     this.calls.push(`${step ?? '-'} ${['none', ...Object.keys(Placement)][mark]}`)
   }
 }

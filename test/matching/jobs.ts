@@ -332,6 +332,18 @@ export const FURTHER_JOBS: Record<string, Job> = {
     ),
     epoch: evaluate,
   }),
+  'a rank skips a call beside loss': loop({
+    batch: after((t, i) => when(i % 20 !== 7 + t.rank, t, 'norm', i)),
+  }),
+  'only rank 0 skips a call beside loss': loop({
+    batch: after((t, i) => when(!t.isFirst || i !== 7, t, 'norm', i)),
+  }),
+  'unequal evaluation shards before the log call': loop({
+    batch: updated((t, i) => {
+      times(i % 12 === 11 ? 3 - t.rank : 0, t, 'val', `e${i}`)
+      t.log('loss', i)
+    }),
+  }),
   'one named step, then none': loop({ start: (t) => t.log('size', 'start', 0), epoch: evaluate }),
   'rank 0 dies before any evaluation': loop({
     batch: (t, i) => (i < 30 ? train(t, i) : when(!t.isFirst, t, 'loss', i)),

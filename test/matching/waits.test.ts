@@ -138,6 +138,41 @@ test('the first score of an epoch waits while rank 0 saves a checkpoint', () => 
   ).toEqual([1, 3])
 })
 
+test.for([0, 1])('`epoch` in calls of its own moves no loss when rank %i also evaluates', (evaluator) => {
+  const cluster = new Cluster(2)
+  const losses = cluster.workers.map((worker, rank) => {
+    const names = [
+      'epoch',
+      'loss',
+      'epoch',
+      'loss',
+      ...(rank === evaluator ? ['epoch', 'val', 'epoch', 'val'] : []),
+    ]
+    log(worker, ...names, ...names, ...names)
+    return [...names, ...names, ...names].flatMap((name, i) => (name === 'loss' ? i : []))
+  })
+  for (let round = 0; round < 30; round++)
+    for (const worker of cluster.workers) cluster.send(worker, 1).wait(10)
+  cluster.finish()
+  const [first, second] = cluster.workers.map((worker, rank) =>
+    losses[rank]!.map((i) => cluster.stepsOf(worker)[i]),
+  )
+  expect(second).toEqual(first)
+})
+
+test('a surplus value of a metric with its own numbers takes no step of another metric', () => {
+  const cluster = new Cluster(2)
+  for (const [rank, worker] of cluster.workers.entries()) {
+    let rewards = 0
+    for (let step = 0; step < 6; step++) {
+      const mark = markOf(Placement.numbered, step + 1)
+      worker.log({ loss: step }, step, { mark })
+      if (step === 4 || (step === 2 && rank === 1)) worker.log({ reward: step }, rewards++, { mark })
+    }
+  }
+  expect(cluster.finish().stepsOf(cluster.workers[1]!)).toEqual([0, 1, 2, null, 3, 4, 0, 5])
+})
+
 test('a rank without a clock keeps its steps beside a rank 0 that has one', () => {
   const cluster = new Cluster(2)
   for (const [rank, worker] of cluster.workers.entries())

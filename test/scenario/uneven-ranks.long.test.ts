@@ -169,7 +169,7 @@ it.each(['node', 'python', 'wandb', 'comet', 'tensorboard', 'mlflow'])(
 )
 
 describe('an installed package', () => {
-  const UNEQUAL = /rank 0 logged 'extra' without a step in 1 call, and rank 1 in 2\. .* Pass a step= .*/g
+  const UNEQUAL = /rank 0 logged 'extra' without a step in 5 calls, and rank 1 in 6\. .* Pass a step= .*/g
   const CHILDREN = /concurrent processes of one rank .* at one step in 'reward', and .*/g
   const REPEATS = /several values at one step in 'size' and 'return', and .*/g
 
@@ -253,7 +253,7 @@ if (process.send) {
     for (let batch = 0; batch < 2; batch++) run.log({ loss: 2 * epoch + batch + run.rank })
     for (let batch = 0; run.rank === 0 && batch < 3; batch++) run.log({ accuracy: 1 })
   }
-  for (let call = 0; call <= run.rank; call++) run.log({ extra: call })
+  for (let call = 0; call < 5 + run.rank; call++) run.log({ extra: call })
   if (run.rank === 0) {
     for (const child of [await start('reward', '1'), await start('reward', '2')]) await finish(child)
     for (const value of ['1', '2']) await finish(await start('trial', value))

@@ -5,7 +5,7 @@ from random import Random
 
 from rankzero._base.limits import STEP_MAX
 from rankzero._compat.mlflow.series import Repeats, Series
-from rankzero._logger.marks import CountedStep
+from rankzero._logger.marks import NumberedStep
 
 
 class Metric:
@@ -67,7 +67,7 @@ class SeriesTest(unittest.TestCase):
         for numbered, steps, marked in [(-1, [0, 0, 0], [0, 1, 2]), (4, [0, 0], [5, 6]), (-1, [0, 1], [0])]:
             series = Series(numbered, lambda event: None)
             placed = [series.place(step, 1) for step in steps]
-            self.assertEqual([step for step in placed if isinstance(step, CountedStep)], marked)
+            self.assertEqual([step for step in placed if isinstance(step, NumberedStep)], marked)
 
     def test_a_metric_without_values_has_no_latest_value(self):
         self.assertIsNone(Metric([]).last())

@@ -1,6 +1,6 @@
 /** What the matcher knows of one process beyond its log of calls. It is lost in a restart. Pure. */
 import { valueAt } from '../../base/assert.ts'
-import { tickOf } from '../../record/call-mark.ts'
+import { Placement, placementOf, tickOf } from '../../record/call-mark.ts'
 import { includes, type CallKind, type CallLog, type NamesOf } from '../../state/calls/call-logs.ts'
 import type { PayloadCall, ValuesCall } from '../../state/calls/marked-calls.ts'
 import { CALL_KINDS_MAX } from '../../state/limits.ts'
@@ -60,6 +60,8 @@ export class Caller {
   isImpatient = false
   /** Its script has passed a step since its last call without one. */
   namesSteps = false
+  /** Some of its metrics have steps of their own. */
+  numbersMetrics = false
   /** It has reported a loss that the ledger may not have yet. */
   reportsLoss = false
   /** The highest tick that has arrived, also in calls that still wait. */
@@ -95,6 +97,7 @@ export class Caller {
   see(call: ValuesCall | PayloadCall, kind: CallKind): void {
     this.#seen.set(kind, (this.#seen.get(kind) ?? 0) + 1)
     this.seenTick = Math.max(this.seenTick, tickOf(call.mark))
+    if (placementOf(call.mark) === Placement.numbered) this.numbersMetrics = true
     if (call.type !== 'values') return
     const [last, before] = [this.#lastSeen, this.#seenBefore]
     for (const name of this.#commonMeasures(kind))

@@ -113,6 +113,7 @@ export interface Position {
   beat: Pair | null
   /** The process makes that call more often than this one. */
   isRarer: boolean
+  hasLeaderEnded: boolean
 }
 
 /** The k-th call of a kind within a tick is the partner of the leader's k-th, unless the kind is rare. */
@@ -122,14 +123,37 @@ export function partnerOf(position: Position): Partner {
   const to = leader.tick > tick ? countBelow(leader.ticks, tick + 1) : Infinity
   const earlier = countInTick(pair.mine, tick)
   const place = placeOf(pair.theirs, countBefore(pair.theirs, from) + earlier, leader)
-  if (beat !== null) {
-    const beats = countInTick(beat.mine, tick)
-    const beatsBefore = countBefore(beat.theirs, from)
-    const theirBeats = countBefore(beat.theirs, Math.min(place, to, leader.ticks.length)) - beatsBefore
-    if (beats > earlier + 1 || (isRarer && theirBeats > earlier + 1))
-      return rarePartnerOf(position, beat, { beats, beatsBefore, from, to })
-  }
-  return partnerAt(position, place, to, false)
+  if (beat === null || (tick > 0 && !isRarer)) return partnerAt(position, place, to, false)
+  const beats = countInTick(beat.mine, tick)
+  const beatsBefore = countBefore(beat.theirs, from)
+  const theirBeats = countBefore(beat.theirs, Math.min(place, to, leader.ticks.length)) - beatsBefore
+  const calls = earlier + 1
+  // If the leader's previous call is in this batch already, its next one will be in a later batch.
+  const previous =
+    place === Infinity && tick === 0 ? placeOf(pair.theirs, totalOf(pair.theirs) - 1, leader) : 0
+  const isLater = theirBeats > calls || countBefore(beat.theirs, previous) >= calls
+  const isRare = beats > calls || (isLater && (isRarer || beats >= earlier))
+  const isDense = tick === 0 && Math.min(beats, theirBeats) <= calls
+  return isRare && !(isDense && hasForeignBeats(position, theirBeats - beats, Math.min(place, to)))
+    ? rarePartnerOf(position, beat, { beats, beatsBefore, from, to })
+    : partnerAt(position, place, to, false)
+}
+
+/**
+ * Whether one process has more beats only because each accompanies a call that the other never makes, as
+ * `epoch` in a call of its own accompanies an evaluation.
+ *
+ * @param surplus How many more the leader has before `place`, which is Infinity if that is still to come.
+ */
+function hasForeignBeats({ log, leader, hasLeaderEnded }: Position, surplus: number, place: number): boolean {
+  const [owner, other] = surplus > 0 ? [leader, log] : [log, leader]
+  const counts = owner.kinds
+    .filter(({ names }) => other.kinds.every((one) => overlap(one.names, names) === 0))
+    .map(({ places }) => (owner === leader ? countBelow(places, place) : places.length))
+  // The last of those calls may not have arrived.
+  if (surplus > 0 && place === Infinity && !hasLeaderEnded)
+    return [0, ...counts].some((count) => surplus - count <= 2)
+  return counts.includes(Math.abs(surplus))
 }
 
 /** A rare call, as at the end of an episode, must lie between the same two beats as its partner. */

@@ -66,6 +66,8 @@ export function stepOf(question: Question, leaders: Leaders): Answer {
 const isNew = (kinds: readonly CallKind[]): boolean =>
   kinds.every(({ places, pinned }) => places.length === pinned)
 
+const isNumbered = ({ mark }: Question['call']): boolean => placementOf(mark) === Placement.numbered
+
 export const isAttached = ({ mark }: Question['call']): boolean => placementOf(mark) === Placement.attached
 
 /** A file or histogram that shares the step of the previous call moves with that call. */
@@ -104,8 +106,9 @@ function waitForNewNames(question: Question, leaders: Leaders): Wait | null {
 function continueCurve(question: Question, curveEnd: number): number {
   const { caller, call, kind } = question
   if (isAttached(call)) return attachedStep(caller, call)
+  const anchor = isNumbered(call) ? 0 : (caller.anchor?.step ?? 0)
   const last = Math.max(curveEnd, lastStepOf(variantsOf(kind, caller.log)))
-  return anchored(question, caller.pacer, Math.max(call.step, last + 1, caller.anchor?.step ?? 0))
+  return anchored(question, caller.pacer, Math.max(call.step, last + 1, anchor))
 }
 
 function anchored({ caller, tick }: Question, pacer: Caller | null, step: number): number {
@@ -122,9 +125,17 @@ function follow(question: Question, leader: Caller, pair: Pair): Answer | 'ended
   const { caller, call, kind, tick } = question
   if (pair.isIgnored) return 'ignored'
   if (tick === 0 && (caller.hasLost || leader.hasLost)) return withoutLeader(question)
-  const beat = caller.beatWith(leader, kind)
+  const beat = isNumbered(call) ? null : caller.beatWith(leader, kind)
   const isRarer = beat !== null && caller.seen(beat.mine) > caller.seen(pair.mine)
-  const partner = partnerOf({ log: caller.log, leader: leader.log, tick, pair, beat, isRarer })
+  const partner = partnerOf({
+    log: caller.log,
+    leader: leader.log,
+    tick,
+    pair,
+    beat,
+    isRarer,
+    hasLeaderEnded: leader.member.hasEnded,
+  })
   const wait = pair.isPartial ? checkPartial(question, leader, pair, partner) : null
   if (wait !== null || pair.isIgnored) return wait ?? 'ignored'
   if (partner.is === 'forgotten') return withoutLeader(question)
@@ -188,6 +199,6 @@ function skipped(question: Question, leader: Caller, place: number, isRarer: boo
   const isEarly = tick === 0 && caller.log.ticks.length < MATCH_FIRST_CALLS
   const wait = isEarly ? waitForOwnCalls(question, MATCH_SHORT_MS) : null
   if (wait !== null) return wait
-  const step = surplusStep(question, leader, place, !isRarer)
+  const step = isNumbered(call) ? NO_ROW : surplusStep(question, leader, place, !isRarer)
   return step ?? waitFor(question, leader, patienceFor(leader)) ?? withoutLeader(question)
 }

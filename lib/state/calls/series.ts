@@ -51,6 +51,7 @@ export function numberAt({ length, runs }: Series, index: number): number {
 /** How many numbers of an ascending series from 0 on are lower. NaN if that is no longer known. */
 export function countBelow({ length, runs }: Series, value: number): number {
   if (value <= 0 || length === 0) return 0
+  if (value === Infinity) return length
   const run = runBelow(runs, 1, value)
   if (run < 0) return runs[0] === 0 && !Number.isNaN(value) ? 0 : NaN
   const within = Math.ceil((value - valueAt(runs, run + 1)) / valueAt(runs, run + 2))

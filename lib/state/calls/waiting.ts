@@ -4,26 +4,9 @@
  * Such a frame is durable and acknowledged, but readers see its records only when they are stored again as
  * ordinary entries.
  */
-import type { InstanceId } from '../../record/index.ts'
 import type { Members } from '../membership/members.ts'
 import type { Member } from '../model.ts'
-import type { EndedBody } from '../types.ts'
-
-export interface WaitingBody {
-  instance: InstanceId
-  lastSeq: number
-  points: number
-  /** A blob in base64, or the end of the process. */
-  frame: string | EndedBody
-}
-
-/** One such note. `admitted` is what its process will have admitted once the frame is stored. */
-export interface WaitingEntry {
-  pos: number
-  lastSeq: number
-  admitted: number
-  isEnd: boolean
-}
+import type { WaitingBody } from '../types.ts'
 
 /** @param pos The position of the note. */
 export function addWaiting(members: Members, body: WaitingBody, pos: number): void {

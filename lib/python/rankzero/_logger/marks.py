@@ -3,16 +3,24 @@
 native/python/writer.c and the fast path of log() repeat `mark_values`. Callers hold the recorder's lock.
 """
 
+from typing import Optional
+
 from .._base import ticks
 from .._journal.native import RunState, writer
 
-COUNTED, PINNED, ATTACHED, CONTINUED = 1, 2, 3, 4
+COUNTED, PINNED, ATTACHED, CONTINUED, NUMBERED = 1, 2, 3, 4, 7
 PLACEMENTS = 8
 NO_STEP = -1
 
 
 class CountedStep(int):
     """A step that a drop-in has counted itself, because the script passed none."""
+
+    __slots__ = ()
+
+
+class NumberedStep(CountedStep):
+    """The number of a value within its metric, which says nothing about the steps of other metrics."""
 
     __slots__ = ()
 
@@ -27,6 +35,12 @@ def mark_values(state: RunState, step: int) -> int:
         return 0
     state._marked_step = step
     return PLACEMENTS * ticks.current[0] + (PINNED if step == state._named_step else COUNTED)
+
+
+def mark_given(state: RunState, given: Optional[int], step: int) -> int:
+    """As `mark_values`, for a call with any `step` argument."""
+    mark = 0 if type(given) is int else mark_values(state, step)
+    return with_placement(mark, NUMBERED) if mark and type(given) is NumberedStep else mark
 
 
 def mark_media(state: RunState, step: int) -> int:

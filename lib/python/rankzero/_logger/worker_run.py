@@ -49,7 +49,7 @@ from .attachments import Attachments
 from .ended_runs import wait_until_readable
 from .lifecycle import Lifecycle, RunFacts
 from .log_arguments import bind, weight_of
-from .marks import COUNTED, NO_STEP, PINNED, PLACEMENTS, CountedStep, mark_values
+from .marks import COUNTED, NO_STEP, PINNED, PLACEMENTS, CountedStep, mark_given
 from .pending_values import Call, PendingValues
 from .recorder import Recorder, sets_busy
 from .shapes import WIDE_NAMES, Shape, Shapes
@@ -232,7 +232,7 @@ class WorkerRun(Run, RunState):
             if number is None:
                 return recorder.refuse_each("step", list(zip(*columns)), step)
             self._step = number
-            if type(step) is not CountedStep:
+            if not isinstance(step, CountedStep):
                 step = self._named_step = number
         if weight is not None:
             weight = weight_of(recorder, weight)
@@ -265,7 +265,7 @@ class WorkerRun(Run, RunState):
     ) -> None:
         if not self._exclusive:
             self._settle(step is not None)
-        is_named = type(step) is int
+        given = step
         if step is None:
             fresh = [span for span in shape.spans if span.last < span.first] if self._is_continued else []
             self._step = step = next_step(shape.spans, self._step)
@@ -274,7 +274,7 @@ class WorkerRun(Run, RunState):
         else:
             step = int(step)
             take(shape.spans, step)
-        mark = 0 if is_named else mark_values(self, step)
+        mark = mark_given(self, given, step)
         if self._known is not self._shapes.single:
             if not self._exclusive:
                 self._pending.make_way(names, step)

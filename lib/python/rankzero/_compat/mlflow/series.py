@@ -10,7 +10,7 @@ from bisect import bisect_left
 from typing import Callable, Iterable, List, Optional, Set, Tuple
 
 from ..._base.limits import STEP_MAX
-from ..._logger.marks import CountedStep
+from ..._logger.marks import NumberedStep
 from ..repeats import LatestValue
 from .events import Event
 
@@ -79,7 +79,7 @@ class Series:
             step = self._numbered = self._numbered + 1
             if step > 0:
                 self._note({"how": "numbered", "step": step})
-            step = CountedStep(step)
+            step = NumberedStep(step)
         elif step >= self._highest:
             self._highest = step
             if step < self._numbered:
