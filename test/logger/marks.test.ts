@@ -12,6 +12,8 @@ const KEEPER = { look: () => {}, canDeliver: () => false } as unknown as AgentKe
 const [a, b] = [{ a: 1 }, { b: 1 }]
 const BYTES = Buffer.from('x')
 
+const NAMES = ['none', ...Object.keys(Placement)]
+
 /** Lists the step and placement of each call, as `3 counted`. */
 class MarkedJournal extends FakeJournal {
   readonly calls: string[] = []
@@ -29,7 +31,7 @@ class MarkedJournal extends FakeJournal {
   }
 
   #add(step: unknown, mark: unknown = 0): void {
-    this.calls.push(`${step ?? '-'} ${['none', ...Object.keys(Placement)][mark]}`)
+    this.calls.push(`${typeof step === 'number' ? step : '-'} ${NAMES[Number(mark)]}`)
   }
 }
 
