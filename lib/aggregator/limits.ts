@@ -114,6 +114,8 @@ export const UNSTORED_CHARS_MAX = 512 * 1024
 export const MATCH_SHORT_MS = 2000
 /** … for a rank that has shown no sign of making it. This is below the deadline of a row. */
 export const MATCH_DOUBT_MS = 8000
+/** … for a rank 0 that has logged nothing yet: as long as rows wait for it to join. */
+export const MATCH_START_MS = 30_000
 /** … and for a rank that is expected to make it, such as one that evaluates or saves a checkpoint. */
 export const MATCH_LONG_MS = 300_000
 /** A waiting frame is written to the ledger after this time (ms): two flushes, but before agents spool. */

@@ -19,6 +19,7 @@ const WRONG_WITH_CLOCK = [
 const WRONG_WITHOUT_CLOCK = [
   ...WRONG_WITH_CLOCK,
   'RL, many episodes per update',
+  'RL, up to three episodes per update',
   'ranks take turns',
   'join(), rank 0 has more',
   'join(), rank 0 has fewer',
@@ -34,6 +35,7 @@ const CROWDED = [
   'join(), rank 0 has fewer',
   'tasks share no name',
   'RL, rewards with the epoch',
+  'RL, up to three episodes per update',
 ]
 
 const variants = (jobs: Record<string, Job>) =>
@@ -46,6 +48,18 @@ const ownScore = (ranks: Call[][]): Score =>
     ranks,
     ranks.map((calls) => calls.map(({ step }) => step)),
   )
+
+/** The calls that replace or precede an earlier value of their process. A repeated `epoch` may. */
+function outOfOrder(calls: Call[], steps: (number | null)[]): Call[] {
+  const last = new Map<string, number>()
+  return calls.filter(({ values }, i) =>
+    Object.keys(values).some((name) => {
+      const [step, before] = [steps[i] ?? null, last.get(name) ?? -1]
+      if (step !== null) last.set(name, step)
+      return name !== 'epoch' && step !== null && step <= before
+    }),
+  )
+}
 
 describe.for([true, false])('with a clock: %s', (hasClock) => {
   test.for(variants({ ...KNOWN_JOBS, ...FURTHER_JOBS }))('$name, $numbering', ({ name, numbering, job }) => {
@@ -64,6 +78,7 @@ describe.for([true, false])('with a clock: %s', (hasClock) => {
           calls.filter(isFixed).map(({ step }) => step),
         )
       }
+      expect(ranks.flatMap((calls, rank) => outOfOrder(calls, steps[rank]!))).toEqual([])
       if (!(hasClock ? WRONG_WITH_CLOCK : WRONG_WITHOUT_CLOCK).includes(name)) expect(score.wrong).toBe(0)
       if (!CROWDED.includes(name)) expect(score.missing).toBe(0)
       // Without a clock, these calls cannot be told from those of 'RL, rare episodes'.

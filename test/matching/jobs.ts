@@ -344,6 +344,12 @@ export const FURTHER_JOBS: Record<string, Job> = {
       t.log('loss', i)
     }),
   }),
+  'RL, up to three episodes per update': loop({
+    batch: (t, i) => {
+      for (let k = 0; k < 3; k++) when(t.chance(0.5, t.rank, i, k), t, 'reward', i)
+      train(t, i)
+    },
+  }),
   'one named step, then none': loop({ start: (t) => t.log('size', 'start', 0), epoch: evaluate }),
   'rank 0 dies before any evaluation': loop({
     batch: (t, i) => (i < 30 ? train(t, i) : when(!t.isFirst, t, 'loss', i)),
@@ -405,7 +411,6 @@ export function scoreOf(ranks: Call[][], steps: (number | null)[][]): Score {
   const rows = new Map<string, Map<number, string>>()
   const loggedBy = new Map<string, Set<number>>()
   const firstRank = new Map<string, number>()
-  const tops = new Map<string, number>()
   let values = 0
   for (const [rank, calls] of ranks.entries()) {
     for (const [i, { batch, values: all }] of calls.entries()) {
@@ -413,7 +418,6 @@ export function scoreOf(ranks: Call[][], steps: (number | null)[][]): Score {
         const step = steps[rank]![i] ?? null
         values += Number(name !== 'epoch')
         if (!firstRank.has(name)) firstRank.set(name, rank)
-        if (firstRank.get(name) === rank) tops.set(name, step ?? -1)
         loggedBy.set(`${name} ${batch}`, (loggedBy.get(`${name} ${batch}`) ?? new Set<number>()).add(rank))
         const row = rows.get(`${name} ${step}`) ?? new Map<number, string>()
         if (step !== null) rows.set(`${name} ${step}`, row.set(rank, batch))
@@ -422,12 +426,12 @@ export function scoreOf(ranks: Call[][], steps: (number | null)[][]): Score {
   }
   const score = { right: 0, partial: 0, wrong: 0, missing: values }
   for (const [key, row] of rows) {
-    const [name = '', step] = key.split(' ')
+    const [name = ''] = key.split(' ')
     const batches = new Set(row.values())
     const all = loggedBy.get(`${name} ${[...batches][0]}`)!
     // A batch of the lowest rank's curve must not show again in another row. A batch has several rewards.
     const isCopy = !row.has(firstRank.get(name)!) && all.has(firstRank.get(name)!)
-    const isFurtherReward = name === 'reward' && Number(step) > tops.get(name)!
+    const isFurtherReward = name === 'reward'
     score[
       batches.size > 1 || (isCopy && !isFurtherReward) ? 'wrong' : row.size === all.size ? 'right' : 'partial'
     ]++

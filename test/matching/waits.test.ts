@@ -7,7 +7,7 @@ import { decodeState, encodeState } from '../../lib/state/snapshot/snapshot.ts'
 import { State } from '../../lib/state/index.ts'
 import { BYTES_MAX, Cluster, OPTIONS, type Worker } from './cluster.ts'
 
-const { MATCH_DOUBT_MS, MATCH_LONG_MS, MATCH_SHORT_MS, MATCH_UNSTORED_MS } = limits
+const { MATCH_DOUBT_MS, MATCH_LONG_MS, MATCH_SHORT_MS, MATCH_START_MS, MATCH_UNSTORED_MS } = limits
 const SOON_MS = 2 * limits.MATCH_POLL_MS
 
 /** Logs each name at the next step, as wandb does. */
@@ -114,17 +114,53 @@ describe('a rank that is ahead', () => {
   })
 })
 
-test('a name that rank 0 never logs waits once, and keeps its steps', () => {
+test.for<[string, number, (first: Worker, second: Worker) => unknown]>([
+  ['nothing', MATCH_START_MS, () => {}],
+  ['other names', MATCH_DOUBT_MS, (first) => log(first, 'lr')],
+  [
+    'nothing while the clock ticks',
+    MATCH_SHORT_MS,
+    (_, second) => second.call({ values: { n: 1 }, step: 0, tick: 2 }),
+  ],
+])('if rank 0 logs %s, the first call of another rank waits %i ms, and keeps its steps', ([, ms, act]) => {
   const cluster = new Cluster(2)
-  const second = cluster.workers[1]!
+  const [first, second] = cluster.workers as [Worker, Worker]
+  act(first, log(second, 'loss'))
   expect(
     cluster
-      .send(log(second, 'loss'))
-      .wait(MATCH_DOUBT_MS - SOON_MS)
+      .send(first)
+      .send(second)
+      .wait(ms - SOON_MS)
       .stepsOf(second),
   ).toEqual([])
-  expect(cluster.wait(2 * SOON_MS).stepsOf(second)).toEqual([0])
-  expect(cluster.send(log(second, 'loss')).wait(10).stepsOf(second)).toEqual([0, 1])
+  expect(cluster.wait(2 * SOON_MS).stepsOf(second)[0]).toBe(0)
+  const own = second.logged
+  expect(cluster.send(log(second, 'loss')).wait(10).stepsOf(second).at(-1)).toBe(own)
+})
+
+test('the first call of a rank is stored as soon as rank 0 makes it', () => {
+  const cluster = new Cluster(2)
+  const [first, second] = cluster.workers as [Worker, Worker]
+  cluster.send(log(second, 'loss')).wait(1000)
+  expect(cluster.send(log(first, 'loss')).wait(SOON_MS).stepsOf(second)).toEqual([0])
+})
+
+test('a rank that has finished waits for a rank 0 that starts with a long evaluation', () => {
+  const cluster = new Cluster(2)
+  const [first, second] = cluster.workers as [Worker, Worker]
+  cluster.end(log(second, 'loss', 'loss')).wait(4 * MATCH_START_MS)
+  expect(
+    cluster
+      .send(log(first, 'val', 'loss', 'loss'))
+      .finish()
+      .stepsOf(second),
+  ).toEqual([1, 2])
+})
+
+test('a rank whose end waits does not keep its run open', () => {
+  const cluster = new Cluster(0)
+  cluster.end(log(cluster.add(1, { worldSize: 2 }), 'loss')).wait(SOON_MS)
+  expect(cluster.state.roster.someoneLives()).toBe(false)
 })
 
 test('the first score of an epoch waits while rank 0 saves a checkpoint', () => {

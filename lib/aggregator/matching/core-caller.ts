@@ -58,6 +58,8 @@ export class Caller {
   previousValues: ValuesCall | null = null
   /** A long wait has timed out, and no partner has been found since. */
   isImpatient = false
+  /** No lower rank has joined in the first names that it logged. */
+  logsAlone = false
   /** Its script has passed a step since its last call without one. */
   namesSteps = false
   /** Some of its metrics have steps of their own. */

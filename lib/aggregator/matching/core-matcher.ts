@@ -58,6 +58,8 @@ interface Definition {
 const utf8 = new TextEncoder()
 
 export class Matcher implements Leaders {
+  /** Of all processes. When it grows, a call that had no leader may have one. */
+  kindCount = 0
   readonly #logs: CallLogs
   readonly #members: readonly Member[]
   readonly #callers = new Map<number, Caller>()
@@ -167,6 +169,11 @@ export class Matcher implements Leaders {
     return true
   }
 
+  hasFirstRankLogged({ member: { launch, rank } }: Caller): boolean {
+    const lives = rank?.role.ranks.get(0)?.lives ?? []
+    return lives.some((life) => life.launch === launch && life.unpack().admitted > 0)
+  }
+
   /** Frees what belongs to archived launches. */
   sweep(): void {
     for (const index of this.#callers.keys()) {
@@ -202,6 +209,7 @@ export class Matcher implements Leaders {
     const { role, rank } = present(caller.member.rank, 'a caller has a rank')
     const lowest = this.#lowest.get(role.name) ?? new Map<string, number>()
     this.#lowest.set(role.name, lowest)
+    this.kindCount++
     for (const name of names) {
       const known = lowest.get(name)
       if (known !== undefined && known <= rank) continue

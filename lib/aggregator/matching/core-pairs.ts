@@ -103,6 +103,16 @@ export function stepAt(kinds: readonly CallKind[], place: number): number {
   return NaN
 }
 
+/** Whether the step of a call is not above that of the previous one of these kinds. */
+export function goesBackAt(
+  log: CallLog,
+  kinds: readonly CallKind[],
+  call: { place: number; step: number },
+): boolean {
+  const earlier = countBefore(kinds, call.place)
+  return earlier > 0 && stepAt(kinds, placeOf(kinds, earlier - 1, log)) >= call.step
+}
+
 /** The question for `partnerOf`. */
 export interface Position {
   log: CallLog

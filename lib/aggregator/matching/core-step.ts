@@ -6,10 +6,17 @@
 import { least } from '../../base/extremes.ts'
 import { Placement, placementOf } from '../../record/call-mark.ts'
 import { NO_ROW, type CallKind } from '../../state/calls/call-logs.ts'
-import { MATCH_DOUBT_MS, MATCH_FIRST_CALLS, MATCH_LONG_MS, MATCH_SHORT_MS } from '../limits.ts'
+import {
+  MATCH_DOUBT_MS,
+  MATCH_FIRST_CALLS,
+  MATCH_LONG_MS,
+  MATCH_SHORT_MS,
+  MATCH_START_MS,
+} from '../limits.ts'
 import type { Caller, Question } from './core-caller.ts'
 import {
   countBefore,
+  goesBackAt,
   lastStepOf,
   partnerOf,
   totalOf,
@@ -34,6 +41,8 @@ export interface Leaders {
   /** The next one above the rank `after` that makes such a call. */
   next(caller: Caller, kind: CallKind, after: number): [Caller, Pair] | null
   haveAllEnded(caller: Caller): boolean
+  /** Whether rank 0 has stored any values, also automatic ones. */
+  hasFirstRankLogged(caller: Caller): boolean
 }
 
 export const rankOf = ({ member }: Caller): number => member.unpack().origin.rank
@@ -91,7 +100,11 @@ function waitForNewNames(question: Question, leaders: Leaders): Wait | null {
   const { caller, kind, tick } = question
   const { pacer } = caller
   if (leaders.haveAllEnded(caller)) return null
-  if (pacer === null) return waitFor(question, null, MATCH_DOUBT_MS)
+  if (pacer === null) {
+    const wait = waitFor(question, null, firstWaitMs(question, leaders))
+    caller.logsAlone ||= wait === null
+    return wait
+  }
   const beat = caller.beatWith(pacer, kind)
   const hasPassed =
     pacer.member.hasEnded ||
@@ -100,6 +113,14 @@ function waitForNewNames(question: Question, leaders: Leaders): Wait | null {
   if (hasPassed) return rankOf(caller) === 1 ? null : waitFor(question, null, MATCH_SHORT_MS)
   // Most files have a name that no other rank uses.
   return waitFor(question, pacer, isAttached(question.call) ? MATCH_SHORT_MS : patienceFor(pacer))
+}
+
+/** For a process that has matched no call so far. Until this wait ends, live charts lack its values. */
+function firstWaitMs({ caller, tick, isComplete }: Question, leaders: Leaders): number {
+  // The clock cannot advance without the lower ranks, so they have passed this call.
+  if (caller.logsAlone || caller.seenTick > tick + 1) return MATCH_SHORT_MS
+  if (isComplete) return MATCH_LONG_MS
+  return leaders.hasFirstRankLogged(caller) ? MATCH_DOUBT_MS : MATCH_START_MS
 }
 
 /** The leader has ended, and this process is the lowest that goes on. */
@@ -141,8 +162,8 @@ function follow(question: Question, leader: Caller, pair: Pair): Answer | 'ended
   if (partner.is === 'forgotten') return withoutLeader(question)
   if (partner.is === 'found') {
     const isOwnStep = partner.step === call.step
-    // A surplus call has taken that row.
-    if (isRarer && !isOwnStep && partner.step === lastStepOf(pair.mine))
+    // Earlier calls have taken that row or later ones. Only a leader that goes back may replace values.
+    if (partner.step <= lastStepOf(pair.mine) && !goesBackAt(leader.log, pair.theirs, partner))
       return skipped(question, leader, partner.place, isRarer)
     const isFirstMove = !isOwnStep && !caller.log.hasDrifted
     const delay = isFirstMove ? waitForOwnCalls(question, MATCH_SHORT_MS) : null

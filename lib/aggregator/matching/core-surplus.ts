@@ -25,8 +25,6 @@ export function surplusStep(
   const claims = (leader.claims ??= new Map<string, Claim>())
   const [name] = [...names].sort()
   for (let step = Math.max(anchor ?? call.step, lastStepOf(having(caller.log)) + 1); ; step++) {
-    // The main loop fills the leader's steps, so a further batch of it would stand for another one.
-    if (isMostFrequent && step !== anchor) return NO_ROW
     // Between the same two matched calls, ranks that count alike have one batch, whatever the clock says.
     const countsAlike = step === call.step && step === caller.anchor?.step && !caller.log.hasDrifted
     const isSameTick = (other: number): boolean => other === tick || countsAlike
@@ -39,6 +37,8 @@ export function surplusStep(
       return NO_ROW
     }
     if (step !== anchor && step >= leader.log.step && !leader.member.hasEnded) return null
+    // The leader has gone on, so a further batch of the main loop must not extend its curve.
+    if (isMostFrequent && step > leader.log.step) return NO_ROW
     if (claims.size >= MATCH_CLAIMS_MAX) claims.delete(claims.keys().next().value ?? '')
     claims.set(row, { anchor, tick })
     return step

@@ -81,6 +81,7 @@ export class MatchQueues implements Part {
   readonly #bytesMax: number
   #bytes = 0
   #archives = 0
+  #kindCount = 0
   #mustRetryAll = false
   #timer: NodeJS.Timeout | undefined
 
@@ -107,7 +108,8 @@ export class MatchQueues implements Part {
       )
     const queue = this.#enqueue(member, data, batch, now, acknowledge)
     if (queue.frames.length === 1) queue.matching = matching
-    if (queue.frames.length === 1 || queue.isComplete) this.#advance(queue, now)
+    // A later batch can end the wait of the first, by showing more of the process.
+    this.#advance(queue, now)
     // A process waits at its end until its last record is acknowledged.
     if (queue.isComplete || queue.unstoredBytes >= MATCH_UNSTORED_BYTES) this.#store(queue, now)
     for (const [oldest] of this.#bytes > this.#bytesMax ? this.#queues : [])
@@ -236,8 +238,9 @@ export class MatchQueues implements Part {
 
   readonly #poll = (): void => {
     const now = this.#clock()
-    const mustRetry = this.#mustRetryAll
+    const mustRetry = this.#mustRetryAll || this.#kindCount !== this.#matcher.kindCount
     this.#mustRetryAll = false
+    this.#kindCount = this.#matcher.kindCount
     for (const queue of this.#queues.values()) {
       if (mustRetry || now >= Math.min(queue.retryAt, decideAt(queue))) this.#advance(queue, now)
       const oldest = queue.frames[queue.frames.length - queue.unstored]

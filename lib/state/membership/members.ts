@@ -56,9 +56,10 @@ export class Members {
   /** Of those whom a run waits for; who was last heard of before `silentBefore` does not count. */
   someoneLives(silentBefore = -Infinity): boolean {
     return this.recent.some((member) => {
-      const { origin, ended, joinedAt } = member.unpack()
+      const { origin, ended, joinedAt, waiting } = member.unpack()
       const heardAt = Math.max(member.soft?.at ?? 0, joinedAt)
-      return origin.role !== 'agent' && ended === null && heardAt >= silentBefore
+      const hasLeft = ended !== null || waiting?.at(-1)?.isEnd === true
+      return origin.role !== 'agent' && !hasLeft && heardAt >= silentBefore
     })
   }
 
