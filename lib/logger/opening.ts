@@ -152,6 +152,7 @@ function originOf(
     instance: newInstanceId(), role: 'worker', node, bootId: facts.bootId, pidns: pidNamespace(),
     pid: facts.pid, procStart: facts.procStart, startedAt: wallMs(), dir, cli: cli ? JSON.stringify(cli) : '',
     rewindRules: 3,
+    propagatesNonfinite: true,
   }
 }
 

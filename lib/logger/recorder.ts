@@ -410,7 +410,7 @@ export class Recorder {
 
   #weightOf(given: unknown): number {
     const weight = typeof given === 'bigint' ? Number(given) : given
-    if (typeof weight === 'number' && weight > 0 && weight < Infinity) return weight
+    if (typeof weight === 'number' && weight >= 0 && weight < Infinity) return Math.abs(weight)
     this.refusals.note('weight', given)
     return 1
   }
@@ -480,7 +480,7 @@ export class Recorder {
     const numbers: number[] = []
     const entries = entriesOf(values)
     for (const [name, value] of entries) {
-      const number = this.#numberOf(name, value)
+      const number = value === undefined ? undefined : this.#numberOf(name, value)
       if (number === undefined) continue
       names.push(name)
       numbers.push(number)

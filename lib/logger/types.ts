@@ -20,11 +20,11 @@ export interface Tensor {
 export type Scalar = number | bigint | boolean | (ArrayBufferView & ArrayLike<number | bigint>) | Tensor
 
 /**
- * Metric values by name. Nested objects and maps produce names such as `outer/inner`. Any other value is
- * skipped and counted, with one warning.
+ * Metric values by name. Nested objects and maps produce names such as `outer/inner`. A key whose value is
+ * `undefined` is left out. Any other value is skipped and counted, with one warning.
  */
 export type Values =
-  { readonly [name: string]: Scalar | Values | ReadonlyMap<string, Scalar | Values> }
+  { readonly [name: string]: Scalar | Values | undefined | ReadonlyMap<string, Scalar | Values | undefined> }
 
 /**
  * An interface, class or `Map` whose values are all metrics. Of a class instance, the own enumerable fields
@@ -35,7 +35,7 @@ export type ValuesOf<T> =
     ? T extends ReadonlyMap<string, infer Item> ? ReadonlyMap<string, Field<Item>> : never
     : T extends object ? { readonly [K in keyof T]: IsMethod<T, K> extends true ? T[K] : Field<T[K]> } : never
 
-type Field<T> = T extends Scalar ? T : ValuesOf<T>
+type Field<T> = T extends Scalar | undefined ? T : ValuesOf<T>
 
 /** Only object literals have an implicit index signature, and a function in one is a mistake. */
 type IsMethod<T, K extends keyof T> =
@@ -57,8 +57,8 @@ export interface LogOptions<Count = any> {
    */
   step?: Count
   /**
-   * Weight of these values in the mean across ranks, such as the batch size. Defaults to 1, which is also
-   * used if the weight is not finite and positive.
+   * Weight of these values in the mean across ranks, such as the batch size. With 0 they are left out of
+   * the mean. Defaults to 1, which is also used if the weight is negative or not finite.
    */
   weight?: Count
 }

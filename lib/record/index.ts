@@ -271,6 +271,8 @@ export interface Origin {
   standby?: true
   /** Its calls of `resume()` and `load_state_dict()` follow today's rules. Absent for earlier clients. */
   rewindRules?: 3
+  /** Its NaN and infinities reach a row's value. Absent for earlier clients, whose rows leave them out. */
+  propagatesNonfinite?: true
   /** Absent if the process did not look up a run to continue. */
   follows?: Follows
   /** Its CUDA_VISIBLE_DEVICES. */

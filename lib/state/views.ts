@@ -71,7 +71,7 @@ export function metricView(metric: Metric, merge: Merge, metrics: Metrics, role:
     [...launches.keys()].some(({ kind }) => kind !== 'ranks'))
   const rowOf = (closed: Metric['newest']): Shown & { expected: number } => {
     const view = metrics.viewOf(metric)
-    const sample = closed !== null ? merge.sampleOf(closed, view) : merge.column(metric, step)
+    const sample = closed !== null ? merge.sampleOf(closed, view, role) : merge.column(metric, step)
     const shown = shownOf(closed?.step ?? step, sample, view)
     const isPool = (rank: number): boolean => role.ranks.get(rank)?.isPool === true
     const pooled = hasPool ? sample.ranks.subarray(0, sample.n).filter(isPool).length : 0

@@ -45,6 +45,7 @@ export const originSchema: z.ZodMiniType<Origin> = z.object({
   standby: z.optional(z.literal(true)),
   terminable: z.optional(z.literal(true)),
   rewindRules: z.optional(z.literal(3)),
+  propagatesNonfinite: z.optional(z.literal(true)),
   follows: z.optional(z.object({ jobs: whole, processes: whole })),
   gpus: z.optional(text),
   guest: z.optional(z.literal(true)),

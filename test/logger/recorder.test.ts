@@ -31,9 +31,20 @@ describe('values', () => {
     log(hostile)
     log({ ...hostile, get g() { throw new Error('no') } })
     expect(journal.points()).toEqual([['a', 0, 1], ['z', 0, 2], ['a', 1, 1], ['z', 1, 2]])
-    expect(causes()).toEqual({ string: 2, null: 2, undefined: 2, object: 4, symbol: 2, threw: 1 })
-    expect(recorder.refusals.total).toBe(13)
-    expect(journal.refused).toBe(13)
+    expect(causes()).toEqual({ string: 2, null: 2, object: 4, symbol: 2, threw: 1 })
+    expect(recorder.refusals.total).toBe(11)
+    expect(journal.refused).toBe(11)
+  })
+
+  it('skips a key whose value is undefined, without a warning', () => {
+    class Meter {
+      mean: number | undefined = undefined
+    }
+    log({ loss: 1, 'val/acc': undefined, val: { acc: 2 }, meter: new Meter() })
+    for (const values of [new Meter(), new Map([['loss', undefined]]), { loss: undefined }]) log(values)
+    log({ loss: 3 })
+    expect(journal.points()).toEqual([['loss', 0, 1], ['val/acc', 0, 2], ['loss', 1, 3]])
+    expect([recorder.refusals.total, recorder.refusals.takeLines()]).toEqual([0, []])
   })
 
   it('names nested metrics outer/inner, and refuses cycles and duplicates', () => {
@@ -228,7 +239,7 @@ describe('steps', () => {
 describe('weights', () => {
   it('are written when they are given, and count as 1 when they cannot be used, told once', () => {
     for (const weight of [2.5, 0, -1, NaN, Infinity, '3', undefined, null]) log({ a: 1 }, { weight })
-    expect(journal.records.map((record) => record.weight)).toEqual([2.5, 1, 1, 1, 1, 1, NaN, NaN])
+    expect(journal.records.map((record) => record.weight)).toEqual([2.5, 0, 1, 1, 1, 1, NaN, NaN])
     expect(recorder.refusals.takeLines()).toHaveLength(1)
     expect(recorder.refusals.total).toBe(0)
   })

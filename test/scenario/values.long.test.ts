@@ -87,7 +87,7 @@ describe('odd numbers', () => {
     )
     expect(done.code, done.stderr).toBe(0)
     const row = Object.fromEntries(place.rows().map((row) => [row.metric, row]))
-    expect(row['nan']).toMatchObject({ count: 1, nan: 1, inf: 0, mean: 1, value: 1 })
+    expect(row['nan']).toMatchObject({ count: 1, nan: 1, inf: 0, mean: 1, value: 'NaN' })
     expect(row['inf']).toMatchObject({ count: 0, inf: 2, mean: null, min: null })
     expect(typeof row['inf']!.value).toBe('string')
     expect(row['none']).toMatchObject({ count: 0, nan: 2, mean: null, value: 'NaN' })
@@ -109,7 +109,7 @@ describe('values that are no numbers', () => {
       `
       let thrown = 0
       const nested = { nested: { deep: 'text' } }
-      const values = ['text', null, undefined, new Date(), nested, [1, 2], () => 1, Symbol('x')]
+      const values = ['text', null, /x/, new Date(), nested, [1, 2], () => 1, Symbol('x')]
       for (let round = 0; round < 3; round++) for (const bad of values) {
         try { run.log({ bad, good: 1 }, { step: round }) } catch { thrown++ }
       }

@@ -35,7 +35,7 @@ function combine(how: string, entries: Entry[]): number {
   return sum(entries.map(({ value, weight }) => value * weight)) / sum(entries.map(({ weight }) => weight))
 }
 
-/** Across ranks, values that are not finite count only if there are no others. */
+/** Without `Origin.propagatesNonfinite`, values that are not finite count only if there are no others. */
 function acrossRanks(how: string, entries: Entry[]): number | null {
   if (how === 'rank0') return entries.find(({ key }) => key === 0)?.value ?? null
   const finite = finiteOf(entries)

@@ -93,7 +93,8 @@ export function statistics(
 ): Omit<NaiveRow, 'metric' | 'role' | 'step' | 'expected'> {
   const good = row.filter(({ value }) => Number.isFinite(value))
   const values = good.map(({ value }) => value)
-  const weights = good.map(({ weight }) => (weight > 0 && weight < Infinity ? weight : 1))
+  const given = good.map(({ weight }) => (weight >= 0 && weight < Infinity ? weight : 1))
+  const weights = given.some((weight) => weight > 0) ? given : given.map(() => 1)
   const nan = row.filter(({ value }) => Number.isNaN(value)).length
   const inf = row.length - good.length - nan
   const zero = row.find(({ sender }) => sender.origin.rank === 0)
@@ -109,7 +110,9 @@ export function statistics(
   const same = values.every((value) => value === values[0])
   const sum = total(values)
   const plain = sum / values.length
-  const mean = same ? values[0]! : total(values.map((v, i) => v * weights[i]!)) / total(weights)
+  const counted = values.filter((_, i) => weights[i]! > 0)
+  const mean = counted.every((value) => value === counted[0]) ? counted[0]!
+    : total(values.map((v, i) => v * weights[i]!)) / total(weights)
   const std = same ? 0 : Math.sqrt(total(values.map((v) => (v - plain) ** 2)) / values.length)
   const min = Math.min(...values)
   const max = Math.max(...values)

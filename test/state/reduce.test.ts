@@ -88,8 +88,8 @@ describe('the statistics of a row', () => {
     expect([mean, sum, std]).toEqual([1.5, 4, 1])
   })
 
-  test('count a weight of 0, below 0 or not finite as 1', () => {
-    for (const bad of [0, -2, NaN, Infinity]) expect(figures([1, 4], [bad, 2]).mean).toBe(3)
+  test('count a weight below 0 or not finite as 1', () => {
+    for (const bad of [-2, NaN, Infinity]) expect(figures([1, 4], [bad, 2]).mean).toBe(3)
   })
 
   test('name the lowest rank on a tie', () => {

@@ -9,7 +9,6 @@ const CAUSES = {
   string: ['a string is not a number',
     'Log numbers or booleans; use run.text() or run.params() for strings.'],
   null: ['null is not a number', 'Omit the metric when it has no value.'],
-  undefined: ['undefined is not a number', 'Omit the metric when it has no value.'],
   object: ['an object or a function is not a number', 'Log each of its numbers as a separate metric.'],
   tensor: ['the tensor is not a single real number', 'Log its mean, or pass it to run.histogram().'],
   duplicate: ['the call has two values with this name', 'Rename the flat key or the nested one.'],
@@ -26,8 +25,8 @@ const CAUSES = {
 
 /** What is told but is no value: its effect on the session is in the text. */
 const NOTES = {
-  weight: ['a weight must be a finite number above 0; using 1 instead',
-    'Pass a positive number as { weight }.'],
+  weight: ['a weight must be finite and not negative; using 1 instead',
+    'Pass 0 or a positive number as { weight }.'],
   text: ['the text cannot be serialized and was not logged', 'Pass a string to run.text().'],
   params: ['the parameters cannot be serialized and were not logged',
     'Pass a plain object smaller than 1 MB to run.params().'],

@@ -16,7 +16,6 @@ export function numberOf(value: unknown): number | Cause {
     case 'boolean':
     case 'bigint': return Number(value)
     case 'string': return 'string'
-    case 'undefined': return 'undefined'
     case 'symbol': return 'symbol'
     default: break
   }
@@ -58,7 +57,7 @@ export function stepOf(step: unknown): number {
 export function namesOf(values: unknown): string[] {
   try {
     if (typeof values !== 'object' || values === null || Array.isArray(values)) return ['']
-    const names = entriesOf(values).map(([name]) => name)
+    const names = entriesOf(values).flatMap(([name, value]) => value === undefined ? [] : name)
     return names.length > 0 ? names : ['']
   } catch {
     return ['']
@@ -91,8 +90,7 @@ export function entriesOf(values: object): Entry[] {
     add(value, `${name}/`, [...above, value])
     if (isPlainObject(value) || value instanceof Map) return
     // An instance with other fields, such as a decimal or another library's tensor, is no group of metrics.
-    const fields = entries.slice(first).map(([, field]) => isTensor(field) ? 0 : numberOf(field))
-    if (fields.length > 0 && fields.every((field) => typeof field === 'number')) return
+    if (entries.length > first && entries.slice(first).every(([, field]) => isMetric(field))) return
     entries.length = first
     entries.push([name, value])
   }
@@ -113,8 +111,11 @@ export function entriesOf(values: object): Entry[] {
   if (!mayRepeat) return entries
   const seen = new Set<string>()
   return entries.map(([name, value]) =>
-    [name, seen.size === seen.add(name).size ? new Refused('duplicate') : value])
+    [name, value !== undefined && seen.size === seen.add(name).size ? new Refused('duplicate') : value])
 }
+
+const isMetric = (field: unknown): boolean =>
+  field === undefined || isTensor(field) || typeof numberOf(field) === 'number'
 
 const nameOf = (prefix: string, key: string): string => key === '' ? '' : prefix + key
 

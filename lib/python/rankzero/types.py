@@ -119,7 +119,8 @@ class Run:
                 step if one of these metrics already has a value there. The first step is 0, the one
                 after `last_step`, or the one passed to `resume`. With several ranks, a call without a step
                 is stored at the step of the same call on the lowest rank that makes it.
-            weight: The weight of these values in the mean over ranks, such as the batch size. Defaults to 1.
+            weight: The weight of these values in the mean over ranks, such as the batch size. With 0 they are
+                left out of the mean. Defaults to 1.
         """
         raise NotImplementedError
 

@@ -4,7 +4,7 @@
  * In: where the values of a row are, one per rank, ascending by rank. Out: what `reduce` and `quantiles` of
  * reduce.ts say, bit for bit, without an object and a sort per row; or false: the row holds something
  * that only they work out (values that are not finite, or so large or small that a sum or a square may
- * overflow or vanish).
+ * overflow or vanish, or a weight of 0).
  */
 import { goodWeight, linear } from '../../state/rows/reduce.ts'
 import type { Order } from '../core-order.ts'
@@ -62,6 +62,7 @@ export class Figures {
       const value = values[one]![place]!
       if (weights !== null) {
         const weight = weights[one]?.[place] ?? NaN
+        if (weight === 0) return false
         const factor = goodWeight(weight) ? weight : 1
         if (factor !== 1) isWeighted = true
         top += factor * value

@@ -110,11 +110,14 @@ export class Health {
     return earliest.map(([metric, odd]) => compareWithPeers(metric, odd))
   }
 
-  private scan(member: Member, metrics: readonly Metric[], { count, values, steps, seqs }: Group): void {
+  private scan(member: Member, metrics: readonly Metric[], group: Group): void {
+    const { count, values, steps, seqs, weights } = group
     for (let at = 0; at < values.length; at++) {
       const value = values[at]!
       if (value - value === 0) continue
       const [metric, i] = [metrics[Math.floor(at / count)]!, at % count]
+      // A mean over no samples is NaN, which is no fault.
+      if (weights?.[i] === 0) continue
       const [known, step] = [this.odd.get(metric), steps[i]!]
       if (known !== undefined && known.step < step) continue
       const ranks = (known?.step === step ? known.ranks : new Set<number>()).add(member.unpack().origin.rank)

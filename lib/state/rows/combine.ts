@@ -21,13 +21,16 @@ export interface Part {
   value: number
   /** The sum of the weights. NaN while no value has one, so that each rank counts once in the row. */
   weight: number
-  /** The sums of the weights and of the weighted values. A missing weight counts as 1. */
+  /**
+   * The sums of the weights and of the weighted values. A missing weight counts as 1, and so does each weight
+   * while all are 0.
+   */
   total: number
   weighted: number
 }
 
 export function partOf(member: Member, mode: MergeMode, seq: number, value: number, weight: number): Part {
-  const total = goodWeight(weight) ? weight : 1
+  const total = goodWeight(weight) && weight > 0 ? weight : 1
   return { member, mode, firstSeq: seq, seq, value, weight, total, weighted: total * value }
 }
 
@@ -55,13 +58,19 @@ export const resultOf = (parts: readonly Part[]): Part | undefined =>
 /** NaN and infinities propagate, as in NumPy, so the row counts the rank under `nan` or `inf`. */
 function add(into: Part, { seq, value, weight, total, weighted }: Part): Part {
   into.seq = seq
-  into.total += total
-  into.weighted += weighted
-  if (!Number.isNaN(weight) || !Number.isNaN(into.weight)) into.weight = into.total
+  const isOneWeightless = (weight === 0) !== (into.weight === 0)
+  if (!isOneWeightless) {
+    into.total += total
+    into.weighted += weighted
+  } else if (weight !== 0) {
+    Object.assign(into, { total, weighted }, into.mode === 'mean' && { value })
+  }
+  const isWeighted = !Number.isNaN(weight) || !Number.isNaN(into.weight)
+  if (isWeighted && (weight !== 0 || into.weight !== 0)) into.weight = into.total
   if (into.mode === 'sum') into.value += value
   else if (into.mode === 'min') into.value = Math.min(into.value, value)
   else if (into.mode === 'max') into.value = Math.max(into.value, value)
-  else if (value !== into.value) {
+  else if (!isOneWeightless && value !== into.value) {
     const [mean, share] = [into.weighted / into.total, total / into.total]
     // The second form cannot overflow.
     into.value = Number.isFinite(mean) ? mean : into.value * (1 - share) + value * share

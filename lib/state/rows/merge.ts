@@ -17,7 +17,7 @@ import { isChild, type Members } from '../membership/members.ts'
 import { holdersOf } from './mesh.ts'
 import {
   HOLDER, isOlder, SEQ, SLOT_HEAD, WEIGHT, type Block, type Family, type Launch, type Member, type Metric,
-  type Newest, type Shape, type Track,
+  type Newest, type Role, type Shape, type Track,
 } from '../model.ts'
 import { passOf, type ShapedGroup } from '../rewinds/passes.ts'
 import type { LaterPass, PassRow, PassRows } from './pass-rows.ts'
@@ -281,10 +281,11 @@ export class Merge {
     return this.pickedOf(metric)
   }
 
-  sampleOf({ n, ranks, values, weights, launch }: Newest, view: View): Sample {
+  sampleOf({ n, ranks, values, weights, launch }: Newest, view: View, role: Role): Sample {
     const { finite, factor } = this.sample = reserve(this.sample, n)
-    // Finding them visits every process, and only a view over a mesh needs them.
-    const holders = typeof view === 'string' ? [] : holdersOf(launch, ranks.subarray(0, n))
+    // Finding them visits every process, and few rows need them.
+    const isPlain = typeof view === 'string' && values.subarray(0, n).every(Number.isFinite)
+    const holders = isPlain ? [] : holdersOf(launch, role, ranks.subarray(0, n))
     return { n, ranks, values, weights, holders, finite, factor }
   }
 

@@ -2,14 +2,15 @@
  * Reductions over mesh dimensions: `define(metric, reduce="sum", over="dp")`. Pure.
  *
  * Ranks with the same coordinates in the `over` dimensions are averaged first, and the reduction combines
- * these means. In this order, a copy that is missing or NaN does not change a sum.
+ * these means. In this order, a copy that is missing does not change a sum.
  */
 import type { Reduce } from '../../record/index.ts'
 import { indexAlong, type MeshPlace } from '../../record/mesh.ts'
 import { Declared } from '../declared.ts'
-import type { Launch, Member } from '../model.ts'
+import type { Launch, Member, Role } from '../model.ts'
 import {
   goodWeight,
+  isReduced,
   newSample,
   reduce,
   viewOf,
@@ -32,11 +33,10 @@ export function placeOf(holder: Holder): MeshPlace {
 
 export const meshKeyOf = (holder: Holder): string => JSON.stringify(placeOf(holder).mesh ?? [])
 
-/** A process of the launch for each rank, where a row has kept only the ranks. */
-export function holdersOf(launch: Launch | null, ranks: Float64Array): Sample['holders'] {
-  if (launch === null) return []
-  const byRank = new Map(launch.members.map((member) => [member.rank!.rank, member]))
-  return Array.from(ranks, (rank) => byRank.get(rank))
+/** A process of the launch, or else of a pool, for each rank, where a row has kept only the ranks. */
+export function holdersOf(launch: Launch | null, role: Role, ranks: Float64Array): Sample['holders'] {
+  const byRank = new Map(launch?.members.map((member) => [member.rank!.rank, member]))
+  return Array.from(ranks, (rank) => byRank.get(rank) ?? role.ranks.get(rank)?.lives.at(-1))
 }
 
 /** The `over` argument of one role's definitions. */
@@ -109,18 +109,19 @@ function groupsOf({ n, holders }: Sample, dimensions: readonly string[]): Map<nu
   return groups
 }
 
-/** One value per group, with the group's position as its rank and the mean weight of its finite values. */
+/** One value per group, with the group's position as its rank and the mean weight of its values. */
 function meansOf(sample: Sample, groups: ReadonlyMap<number, number[]>): Sample {
   const means = newSample(groups.size)
   const copies = newSample(sample.n)
   for (const [index, entries] of [...groups].sort(([a], [b]) => a - b)) {
-    let [weight, finite] = [0, 0]
+    let [weight, count] = [0, 0]
     copies.n = 0
     for (const i of entries) {
       const [value, given] = [sample.values[i]!, sample.weights[i]!]
+      copies.holders[copies.n] = means.holders[means.n] = sample.holders[i]
       copies.values[copies.n] = value
       copies.weights[copies.n++] = given
-      if (Number.isFinite(value)) weight += ((goodWeight(given) ? given : 1) - weight) / ++finite
+      if (isReduced(sample, i)) weight += ((goodWeight(given) ? given : 1) - weight) / ++count
     }
     means.ranks[means.n] = index
     means.weights[means.n] = weight

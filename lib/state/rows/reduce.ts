@@ -3,8 +3,9 @@
  *
  * In: the values of one (metric, step), one per rank, ascending by rank. Out: its statistics and its declared
  * view.
- * Only finite values enter the statistics; NaN and infinities are counted.
+ * Only finite values enter the statistics; NaN and infinities are counted, and reach the view.
  */
+import { valueAt } from '../../base/assert.ts'
 import type { Origin, Reduce } from '../../record/index.ts'
 
 /** What locates a process in its mesh and its launch; a `Member` is one. */
@@ -21,7 +22,7 @@ export interface Sample {
   values: Float64Array
   /** NaN where none was given. */
   weights: Float64Array
-  /** The process behind each value, for its mesh coordinates and launch. Only a `MeshView` needs them. */
+  /** The process behind each value. Only a `MeshView` and a value that is not finite need them. */
   holders: (Holder | undefined)[]
   /** Scratch of `reduce`: the finite values and their weights, in rank order until `quantiles` sorts them. */
   finite: Float64Array
@@ -44,6 +45,8 @@ export interface Stats {
   rank0: number | null
   /** What the row is when nothing is finite: NaN, or the one infinity. */
   odd: number
+  /** Each reduction with NaN and infinities included. Null if the row has none that propagate. */
+  propagated: Record<Exclude<Reduce, 'rank0'>, number> | null
 }
 
 export function newSample(size: number): Sample {
@@ -60,13 +63,17 @@ export function reserve(sample: Sample, size: number): Sample {
 }
 
 /** A weight that cannot be used counts as 1 (and is reported by its instance). */
-export const goodWeight = (weight: number): boolean => weight > 0 && weight < Infinity
+export const goodWeight = (weight: number): boolean => weight >= 0 && weight < Infinity
+
+/** Whether the value at `index` is in its row's value. See `Origin.propagatesNonfinite`. */
+export const isReduced = ({ values, holders }: Sample, index: number): boolean =>
+  Number.isFinite(values[index]) || holders[index]?.unpack().origin.propagatesNonfinite === true
 
 export function reduce(sample: Sample): Stats {
   const { n, ranks, values, weights, finite, factor } = sample
   const stats: Stats = {
     count: 0, nan: 0, inf: 0, mean: NaN, sum: -0, min: Infinity, max: -Infinity, minRank: -1, maxRank: -1,
-    std: 0, last: NaN, rank0: null, odd: NaN,
+    std: 0, last: NaN, rank0: null, odd: NaN, propagated: null,
   }
   let count = 0
   let weighted = false
@@ -97,7 +104,28 @@ export function reduce(sample: Sample): Stats {
   }
   stats.count = count
   if (count > 0) moments(sample, stats, weighted)
+  if (count < n) stats.propagated = propagate(sample, stats)
   return stats
+}
+
+/** Adds the non-finite values to the statistics of the finite ones, as an all-reduce would. */
+function propagate(sample: Sample, { mean, sum, min, max }: Stats): Stats['propagated'] {
+  const all = { mean, sum, min, max, last: NaN }
+  const hasWeight = sample.weights.subarray(0, sample.n).some((weight) => weight !== 0)
+  let isAffected = false
+  // Any non-finite term decides a mean, whatever its weight is.
+  let terms = 0
+  for (const [i, value] of sample.values.subarray(0, sample.n).entries()) {
+    if (!isReduced(sample, i)) continue
+    all.last = value
+    if (Number.isFinite(value)) continue
+    isAffected = true
+    all.sum += value
+    all.min = Math.min(all.min, value)
+    all.max = Math.max(all.max, value)
+    if (sample.weights[i] !== 0 || !hasWeight) all.mean = terms += value
+  }
+  return isAffected ? all : null
 }
 
 function countOdd(stats: Stats, value: number): void {
@@ -108,7 +136,6 @@ function countOdd(stats: Stats, value: number): void {
 }
 
 function moments(sample: Sample, stats: Stats, weighted: boolean): void {
-  const { finite, factor } = sample
   const { count, min, max, sum } = stats
   if (min === max) {
     // All equal: that value exactly. Of 0 and -0 the sum decides, which is -0 only if all are.
@@ -116,20 +143,29 @@ function moments(sample: Sample, stats: Stats, weighted: boolean): void {
     return
   }
   const plain = sum - sum === 0 ? sum / count : scaledMean(sample, count, false)
-  stats.mean = plain
-  if (weighted) {
-    let top = -0
-    let bottom = 0
-    for (let i = 0; i < count; i++) {
-      top += factor[i]! * finite[i]!
-      bottom += factor[i]!
-    }
-    const mean = top / bottom
-    // Weights near the ends of the range overflow, or vanish, in their products.
-    const safe = mean - mean === 0 && bottom > 1e-250 && bottom < 1e250
-    stats.mean = safe ? mean : scaledMean(sample, count, true)
+  stats.mean = (weighted ? weightedMean(sample, count) : null) ?? plain
+  stats.std = deviation(sample.finite, count, plain, Math.max(Math.abs(min), Math.abs(max)))
+}
+
+/** Null if all weights are 0. */
+function weightedMean(sample: Sample, count: number): number | null {
+  const { finite, factor } = sample
+  let top = -0
+  let bottom = 0
+  let first: number | null = null
+  let areEqual = true
+  for (let i = 0; i < count; i++) {
+    const [value, weight] = [valueAt(finite, i), valueAt(factor, i)]
+    if (weight === 0) continue
+    areEqual &&= value === (first ??= value)
+    top += weight * value
+    bottom += weight
   }
-  stats.std = deviation(finite, count, plain, Math.max(Math.abs(min), Math.abs(max)))
+  if (areEqual) return first
+  const mean = top / bottom
+  // Weights near the ends of the range overflow, or vanish, in their products.
+  const safe = mean - mean === 0 && bottom > 1e-250 && bottom < 1e250
+  return safe ? mean : scaledMean(sample, count, true)
 }
 
 /** A mean whose terms cannot overflow. */
@@ -196,9 +232,10 @@ export function linear(sorted: Float64Array, count: number, q: number): number {
   return part < 0.5 ? low + span * part : high - span * (1 - part)
 }
 
-/** The declared view of a row: null when it has none, the odd value when nothing is finite. */
+/** The declared view of a row; null when it has none. */
 export function viewOf(stats: Stats, view: Reduce): number | null {
   if (view === 'rank0') return stats.rank0
+  if (stats.propagated !== null) return stats.propagated[view]
   if (stats.count === 0) return stats.nan + stats.inf === 0 ? null : stats.odd
   return stats[view]
 }

@@ -78,7 +78,7 @@ def _reduction_of(result: Any, on_step: bool, rank: int) -> Reduction:
     if meta.is_mean_reduction:
         # Lightning weights only epoch values. It has just read them, so the device has computed the count.
         weight = 1 if on_step else float(result.cumulated_batch_size)
-        return Reduction("mean", weight if weight > 0 and weight != 1 else None)
+        return Reduction("mean", weight if weight >= 0 and weight != 1 else None)
     flags = {"sum": meta.is_sum_reduction, "min": meta.is_min_reduction, "max": meta.is_max_reduction}
     for reduce, is_chosen in flags.items():
         if is_chosen:

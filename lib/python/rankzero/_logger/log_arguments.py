@@ -24,7 +24,7 @@ def bind(
 def weight_of(recorder: Recorder, weight: Any) -> float:
     """An invalid weight warns, and counts as 1."""
     number, cause = number_of(weight)
-    if number is not None and 0 < number < float("inf"):
-        return float(number)
+    if number is not None and 0 <= number < float("inf"):
+        return abs(float(number))
     recorder.refusals.note("partial weight" if cause == "partial" else "weight", weight)
     return 1.0

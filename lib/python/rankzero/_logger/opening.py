@@ -230,6 +230,7 @@ def _origin(who: Who, directory: str, cli: Optional[List[str]]) -> Dict[str, Any
         "pidns": pid_namespace(), "pid": facts.pid, "procStart": facts.proc_start, "startedAt": now_ms(),
         "dir": directory, "cli": json.dumps([as_utf8(part) for part in cli]) if cli is not None else "",
         "rewindRules": 3,
+        "propagatesNonfinite": True,
     }
 
 
