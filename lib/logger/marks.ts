@@ -12,14 +12,14 @@ export interface Marked {
 }
 
 export class Marks {
-  /** The job has other ranks. Otherwise no call is marked. */
+  /** The job has other ranks, or this is a child. Otherwise only metrics are marked, for later children. */
   hasPeers = false
   /** The last step that the script has passed. */
   namedStep = NO_STEP
   /** The step of the last marked call. */
   #markedStep = NO_STEP
 
-  /** For a log() call without a step that has got `step`, in a job with several ranks. */
+  /** For a log() call without a step that has got `step`. */
   ofValues(step: number): number {
     this.#markedStep = step
     return step === this.namedStep ? PINNED : COUNTED
@@ -39,7 +39,8 @@ export class Marks {
 
   /** For a record that only refers to the current `step`. It has a mark if a marked call has counted it. */
   ofCurrent(step: number): Marked {
-    return this.#markedStep === NO_STEP || step === this.namedStep ? {} : { call: markOf(Placement.attached) }
+    const isCounted = this.hasPeers && this.#markedStep !== NO_STEP && step !== this.namedStep
+    return isCounted ? { call: markOf(Placement.attached) } : {}
   }
 
   /** Training has gone back, so later calls share no step with earlier ones. */

@@ -425,7 +425,7 @@ export class Recorder {
     const names = shape.names
     const count = names.length
     const journal = this.#journal
-    const isMarked = step < 0 && this.marks.hasPeers
+    const isMarked = step < 0
     const at = journal.begin(count, !Number.isNaN(weight), isMarked)
     if (at < 0) return false
     const f64 = journal.f64
@@ -497,7 +497,7 @@ export class Recorder {
     const journal = this.#journal
     this.#settle(step >= 0)
     const now = wallMs()
-    const isMarked = step < 0 && this.marks.hasPeers
+    const isMarked = step < 0
     const fresh = step < 0 && this.#isContinued ? shape.spans.filter(({ first, last }) => last < first) : []
     if (step >= 0) take(shape.spans, step)
     else step = this.#step = nextStep(shape.spans, this.#step)

@@ -1,9 +1,9 @@
 /**
- * The mark of a call that passed no step, in a job with several ranks. Pure.
+ * The mark of a call that passed no step. Pure.
  *
  * It is one whole number, `8 * tick + placement`, and 0 stands for a call with a step. A values record has it
  * beside its step, and the body of a counts or asset record has it as `call`. The aggregator matches marked
- * calls across ranks (docs/contributing/merging.md#calls-without-a-step).
+ * calls across ranks, and keeps those of a rank's processes apart (docs/contributing/merging.md).
  */
 
 /** How a call got its step. */

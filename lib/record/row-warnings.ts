@@ -65,6 +65,6 @@ function describe(warning: RowWarning): string {
   }
   return (
     `concurrent processes of one rank logged different values at one step in ${metrics}, and charts show ` +
-    'only one of them. Give each child process its own metric names, or log from the parent'
+    'only one of them. Omit the step, or give each child process its own metric names'
   )
 }

@@ -73,8 +73,13 @@ it.each<[string, (run: WorkerRun) => unknown]>([
   ['0 counted, 0 attached, 0 attached', (run) => [run.log(a), run.alert('1'), run.artifact('m', BYTES)]],
 ])('%s', (expected, script) => {
   expect(callsOf(script, 2)).toBe(expected)
-  const unmarked = expected.replaceAll(/[a-z]+/g, 'none')
-  expect([callsOf(script, 1), callsOf(script, 2, 'child')]).toEqual([unmarked, unmarked])
+  expect(callsOf(script, 1, 'child')).toBe(expected)
+})
+
+it('marks only the metrics of the only rank', () => {
+  const script = (run: WorkerRun): unknown =>
+    [run.log(a), run.histogram('h', [1]), run.asset(BYTES), run.alert('1'), run.log(a, 5), run.log(b)]
+  expect(callsOf(script, 1)).toBe('0 counted, 0 none, 0 none, 0 none, 5 none, 5 pinned')
 })
 
 it('marks the later parts of a counts record as continued', () => {

@@ -68,7 +68,6 @@ function callsOf(design: Design, rank: number): Call[] {
 function nodeJournal(calls: readonly Call[]): Journal {
   const journal = new FakeJournal()
   const recorder = new Recorder(journal, () => {})
-  recorder.marks.hasPeers = true
   for (const { values, step } of calls) recorder.log(values, step)
   return journal.records.map(({ names, values, step, mark = 0 }) => [
     step,
@@ -170,7 +169,7 @@ it.each(['node', 'python', 'wandb', 'comet', 'tensorboard', 'mlflow'])(
 
 describe('an installed package', () => {
   const UNEQUAL = /rank 0 logged 'extra' without a step in 5 calls, and rank 1 in 6\. .* Pass a step= .*/g
-  const CHILDREN = /concurrent processes of one rank .* at one step in 'reward', and .*/g
+  const CHILDREN = /concurrent processes of one rank .* at one step in 'fixed', and .*/g
   const REPEATS = /several values at one step in 'size' and 'return', and .*/g
 
   async function expectWarnings(place: Place, stderr: string, patterns: readonly RegExp[]): Promise<void> {
@@ -190,6 +189,14 @@ describe('an installed package', () => {
     )
   }
 
+  /** Children have logged `reward` at once and `trial` in turn, without a step. */
+  function expectChildValues(place: Place, values: readonly number[]): void {
+    for (const metric of ['reward', 'trial']) {
+      const kept = place.points('latest', '--metric', metric).filter(({ superseded }) => !superseded)
+      expect(kept.map(({ value }) => Number(value)).sort((a, b) => a - b)).toEqual(values)
+    }
+  }
+
   it('merges the batches of a Python job, and warns once of each problem', async () => {
     const place = new WheelPlace({ RANKZERO_EXIT_TIMEOUT: '60', RANKZERO_PROVENANCE: 'no' })
     onTestFinished(() => place.dispose())
@@ -200,6 +207,8 @@ from tensorboardX import SummaryWriter
 def play(name, value, others):
     others.wait()
     wandb.log({name: value, "lives": 3})
+    if name == "reward":
+        wandb.log({"fixed": value}, step=50)
 
 def start(name, value, others):
     child = multiprocessing.Process(target=play, args=(name, value, others))
@@ -226,6 +235,7 @@ for value in (1, 2):
     const done = await place.run(['run', ...flags, '--', join(BIN, 'python'), script(place, trainer)])
     await expectWarnings(place, ok(done).stderr, [CHILDREN, REPEATS])
     expectLosses(place, [0, 1, 3, 4, 6, 7, 9, 10, 12, 13])
+    expectChildValues(place, [1, 1, 2, 2])
   })
 
   it('merges the batches of a Node job, and warns once of each problem', async () => {
@@ -247,6 +257,7 @@ if (process.send) {
   process.send('ready')
   await once(process, 'message')
   run.log({ [process.argv[2]]: Number(process.argv[3]) })
+  if (process.argv[2] === 'reward') run.log({ fixed: Number(process.argv[3]) }, 50)
   process.disconnect()
 } else {
   for (let epoch = 0; epoch < 2; epoch++) {
@@ -263,6 +274,7 @@ await run.end()
 `
     const done = await place.node(trainer, 'train.js', ['run', '--nproc', '2', '--'])
     await expectWarnings(place, ok(done).stderr, [UNEQUAL, CHILDREN])
-    expectLosses(place, [0, 1, 5, 6])
+    expectLosses(place, [0, 1, 3, 4])
+    expectChildValues(place, [1, 2])
   })
 })

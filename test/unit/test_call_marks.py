@@ -135,10 +135,10 @@ class CallMarksTest(CometTest):
         script = "tick(); run.confusion('c', [0], [0]); run.confusion('c', [0], [0], step=3)"
         self.check(rankzero.init, [(script, "0 counted@1, 0 continued@1, 3 none, 3 none")])
 
-    def test_a_job_with_one_rank_has_no_marks(self):
+    def test_a_job_with_one_rank_marks_only_metrics(self):
         os.environ.update(RANK="0", WORLD_SIZE="1", LOCAL_RANK="0")
         script = "log(a); log(a, CountedStep(0)); run.histogram('h', [1]); run.asset(b'x'); run.alert('1')"
-        self.check(rankzero.init, [(script, ", ".join(["0 none"] * 5))])
+        self.check(rankzero.init, [(script, "0 counted, 0 counted, 0 none, 0 none, 0 none")])
 
     def test_wandb(self):
         media = "{'h': wandb.Histogram([1]), 'page': wandb.Html('x')"

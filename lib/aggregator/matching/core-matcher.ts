@@ -29,6 +29,7 @@ import { jsonOf } from '../../state/payload.ts'
 import type { Batch } from '../../wire/index.ts'
 import { Caller } from './core-caller.ts'
 import type { Pair } from './core-pairs.ts'
+import { mayShareRank, SharedSteps } from './core-shared-steps.ts'
 import {
   attachedStep,
   isAttached,
@@ -63,6 +64,7 @@ export class Matcher implements Leaders {
   readonly #logs: CallLogs
   readonly #members: readonly Member[]
   readonly #callers = new Map<number, Caller>()
+  readonly #shared = new SharedSteps((member, layout) => this.#namesOf(member, layout))
   /** The layouts that processes have defined in batches which the state may not have applied yet. */
   readonly #definitions = new Map<Member, Definition[]>()
   /** By role, then by name: no rank below this one has logged it without a step. */
@@ -86,9 +88,11 @@ export class Matcher implements Leaders {
 
   /** Call it when a batch arrives. Null if there is nothing to match in it. */
   see(member: Member, batch: Batch, from = batch.firstSeq): Matching | null {
-    if (!hasPeers(member)) return null
+    if (!mayShareRank(member)) return null
     this.#define(member, batch)
+    if (!this.#shared.see(member, batch, hasPeers(member))) return null
     const matching = this.begin(batch, from)
+    if (!hasPeers(member)) return matching.calls.length === 0 ? null : matching
     const isMarked = matching.calls.some(({ type }) => type !== 'rewind')
     const caller = isMarked ? this.#callerOf(member) : this.#callers.get(member.index)
     if (caller === undefined) return null
@@ -119,7 +123,12 @@ export class Matcher implements Leaders {
    */
   advance(member: Member, matching: Matching, waitedMs: number, isComplete: boolean): Wait | null {
     const caller = this.#callers.get(member.index)
-    if (caller === undefined) return null
+    if (caller === undefined) {
+      for (const call of matching.calls.slice(matching.next))
+        if (call.type !== 'rewind') this.#settle(member, matching, call, call.step)
+      matching.next = matching.calls.length
+      return null
+    }
     const isFollower = this.isFollower(caller)
     for (
       let call = matching.calls[matching.next];
@@ -134,10 +143,7 @@ export class Matcher implements Leaders {
       const kind = this.#kindOf(caller, call)
       const answer = isFollower ? this.#answer(caller, call, kind, waitedMs, isComplete) : call.step
       if (typeof answer !== 'number') return answer
-      if (answer !== call.step) {
-        rewrite(call, answer)
-        matching.isChanged = true
-      }
+      this.#settle(member, matching, call, answer)
       addCall(caller.log, kind, call.mark, call.step)
       caller.previousStep = answer
       if (call.type === 'values' && answer !== NO_ROW) caller.previousValues = call
@@ -176,11 +182,20 @@ export class Matcher implements Leaders {
 
   /** Frees what belongs to archived launches. */
   sweep(): void {
+    this.#shared.sweep()
     for (const index of this.#callers.keys()) {
       if (this.#members[index]?.archive === null) continue
       this.#callers.delete(index)
       this.#logs.logs.delete(index)
     }
+  }
+
+  /** Gives a call the step `wanted`, unless another process of its rank has taken that. */
+  #settle(member: Member, matching: Matching, call: ValuesCall | PayloadCall, wanted: number): void {
+    const step = this.#shared.place(member, call, wanted)
+    if (step === call.step) return
+    rewrite(call, step)
+    matching.isChanged = true
   }
 
   #answer(

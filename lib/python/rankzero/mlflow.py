@@ -7,6 +7,7 @@ An experiment is a project, and an MLflow run is a rankzero run, with the same I
 parallel run is a part of the run that is open: its name precedes its metrics, parameters and tags.
 """
 
+import os
 import re
 import sys
 from typing import Any, Dict, Iterable, List, Optional, Sequence, Set
@@ -20,6 +21,7 @@ from ._compat.mlflow.experiments import Experiments, now
 from ._compat.mlflow.models import Models, score_model
 from ._compat.mlflow.record import Record, all_records, lock, record_of
 from ._compat.mlflow.runs import DEFAULT, Snapshot, blank_info, experiment_id_of, history_of, host_of
+from ._compat.mlflow.sharing import pool_options
 from ._compat.mlflow.unsupported import complete, not_found
 from ._compat.mlflow.writer import NAME_TAG, Host, Writer
 from ._compat.shims import say_once
@@ -27,6 +29,7 @@ from ._logger import current, start
 from ._logger.child import ChildRun
 from ._logger.purpose import opening_for
 from ._logger.settling import settle
+from .errors import RankzeroError
 
 NOTE_TAG = "mlflow.note.content"
 PARENT_TAG = "mlflow.parentRunId"
@@ -45,6 +48,8 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
         self._writers: Dict[str, Writer] = {}
         self._created: Set[str] = set()
         self._host: Optional[Host] = None
+        self._pools: Dict[str, Host] = {}
+        """By their ID, the live runs of other processes that this one has joined."""
 
     # --- runs
 
@@ -102,6 +107,8 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
                 self._set_status(record, RunStatus.to_string(run_status), end_time)
         if run_status is not None and isinstance(start.current(), ChildRun):
             settle(start.current())  # The parent may read this run next, and cannot wait for our journal.
+        if run_status is not None:
+            self._settle_pool()
         return self._entity(record, Snapshot()).info
 
     def delete_run(self, run_id: str) -> None:
@@ -164,6 +171,7 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
     ) -> Any:
         record = self._existing(run_id)
         settle(start.current())
+        self._settle_pool()
         # Rows have no time of their own. MLflow sorts by step where times are equal.
         began = record.info.get("start_time") or Snapshot().info(record)["start_time"]
         if run_id in self._writers:
@@ -237,12 +245,21 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
     def _writer(self, run_id: str) -> Writer:
         """Also for a run that another process created, or whose rankzero run has ended."""
         writer = self._writers.get(run_id)
-        if writer is not None and writer.host.is_open():
+        is_open = writer is not None and writer.host.is_open()
+        if writer is not None and is_open and writer.host.pid == os.getpid():
             return writer
         snapshot = Snapshot()
         record = self._existing(run_id, snapshot)
         info = snapshot.info(record)
-        host, prefix = self._open_host(), ""
+        try:
+            pool = self._join_pool(record)
+        except RankzeroError as error:
+            pool = None
+            say_once("mlflow", run_id, "cannot join that run, so values are not merged: %s" % error.message)
+        if pool is None and writer is not None and is_open:
+            writer.host.pid = os.getpid()  # A forked rank keeps its writer, and need not ask again.
+            return writer
+        host, prefix = pool or self._open_host(), ""
         if host is None:
             is_unused = start.current() is None
             with opening_for("id", is_lazy=True):
@@ -261,6 +278,30 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
         else:
             writer.join(host, prefix)
         return writer
+
+    def _join_pool(self, record: Record) -> Optional[Host]:
+        """None unless the run is live in another process, and this one is not a rank of its job."""
+        own = self._open_host()
+        is_rank = own is not None and own.pid == os.getpid() and own.pool is None and not own.is_parents
+        if own is not None and is_rank and own.id == record.owned_run:
+            return None
+        options = pool_options(record)
+        if options is None:
+            return None
+        pool = self._pools.get(record.owned_run)
+        if pool is None or pool.pid != os.getpid() or not pool.is_open():
+            is_first = start.current() is None and "is_guest" not in options
+            with opening_for("id", is_lazy=True):
+                run = start.init(**options) if is_first else start.init_separate(**options)
+            pool = self._pools[record.owned_run] = Host(run, is_pool=True)
+            if is_first:
+                self._host = pool
+        return pool
+
+    def _settle_pool(self) -> None:
+        for pool in list(self._pools.values()):
+            if pool.pid == os.getpid() and pool.is_open():
+                settle(pool.run)
 
     def _open_host(self) -> Optional[Host]:
         return self._host if self._host is not None and self._host.is_open() else None

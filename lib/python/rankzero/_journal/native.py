@@ -89,7 +89,9 @@ if TYPE_CHECKING or writer is None:
         _marked_step: int
         """The step of the last marked call (_logger/marks.py), or -1."""
         _has_peers: bool
-        """The job has other ranks, so calls without a step are marked."""
+        """Other ranks or children may log to the run, so calls of log() without a step are marked."""
+        _is_alone: bool
+        """It is the only rank, and no child. Only its metrics are marked, and in no particular order."""
         _busy: bool
         """A call is being written. Shapes, layouts and the ring may change only while it is set."""
         _exclusive: bool

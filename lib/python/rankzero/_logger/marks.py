@@ -1,4 +1,4 @@
-"""The marks of calls without a step, in a job with several ranks. lib/record/call-mark.ts defines them.
+"""The marks of calls without a step. lib/record/call-mark.ts defines them.
 
 native/python/writer.c and the fast path of log() repeat `mark_values`. Callers hold the recorder's lock.
 """
@@ -30,7 +30,7 @@ if writer is not None:
 
 
 def mark_values(state: RunState, step: int) -> int:
-    """The mark of a log() call without a step that has got `step`, or 0 in a job with one rank."""
+    """The mark of a log() call without a step that has got `step`, or 0 in a standby journal."""
     if not state._has_peers:
         return 0
     state._marked_step = step
@@ -44,14 +44,16 @@ def mark_given(state: RunState, given: Optional[int], step: int) -> int:
 
 
 def mark_media(state: RunState, step: int) -> int:
-    """As `mark_values`, for a histogram, a confusion matrix or a file."""
+    """As `mark_values`, for a histogram, a confusion matrix or a file. The only rank marks none."""
+    if state._is_alone:
+        return 0
     is_attached = step == state._marked_step and step != state._named_step
     return with_placement(mark_values(state, step), ATTACHED) if is_attached else mark_values(state, step)
 
 
 def mark_current(state: RunState, step: int) -> int:
     """The mark of a record that only refers to the current `step`, or 0 if no marked call has counted it."""
-    if state._marked_step == NO_STEP or step in (NO_STEP, state._named_step):
+    if state._is_alone or state._marked_step == NO_STEP or step in (NO_STEP, state._named_step):
         return 0
     return PLACEMENTS * ticks.current[0] + ATTACHED
 

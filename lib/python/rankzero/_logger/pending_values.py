@@ -73,7 +73,9 @@ class PendingValues:
         return not self._names.isdisjoint(names)
 
     def first_mark(self) -> int:
-        """The mark of the oldest pending call that has one, or 0."""
+        """The mark of the oldest pending call that has one, or 0 if their order does not matter."""
+        if self._recorder.state._is_alone:
+            return 0
         return next((call.mark for call in self.calls if call.mark), 0)
 
     def make_way(self, names: Sequence[str], step: int) -> None:

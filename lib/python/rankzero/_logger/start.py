@@ -279,7 +279,8 @@ def _start(options: Dict[str, Any], config: str) -> Run:
         return _disabled(who, options)
     owner = parse_owner(who.env, who.facts)
     if options.get("is_guest"):
-        who = who._replace(identity=trials.alone(who.identity), env=select_run.without_labels(who.env))
+        identity = trials.alone(who.identity)._replace(pool=who.identity.pool)
+        who = who._replace(identity=identity, env=select_run.without_labels(who.env))
         return _begin(who, select_run.guest_of(_caller(who, options, config), owner), options)
     if options.get("is_trial"):
         who = who._replace(identity=trials.alone(who.identity))

@@ -124,7 +124,7 @@ class WorkerRun(Run, RunState):
         self._shapes = shapes = Shapes(self._add_layout)
         self._known = shapes.single
         self._recorder = recorder = Recorder(self, journal, facts.rank)
-        self._has_peers = facts.world_size > 1 and facts.open.get("source") != "child"
+        self._has_peers, self._is_alone = True, facts.world_size == 1 and facts.open.get("source") != "child"
         self._pending = PendingValues(recorder, shapes)
         self._stop = StopFlag(recorder)
         self._step_facts = StepFacts(recorder)
@@ -385,7 +385,7 @@ class WorkerRun(Run, RunState):
             step = max(0, metrics.first_free(self._step, AUTOMATIC), counts.first_free(self._step))
             count = self._optimizer_steps if autolog is None else autolog.count(self)
             has_logged = metrics.has_any(AUTOMATIC) or counts.has_any()
-            has_counted = self._omits_steps or self._marked_step != NO_STEP
+            has_counted = self._omits_steps or (self.world_size > 1 and self._marked_step != NO_STEP)
             taken = self._states.next(step, has_logged, has_counted, self._unplaced, count, self._known_id())
             self._shapes.bests.last_state = taken
         state = {run_state.KEY: str(taken)}

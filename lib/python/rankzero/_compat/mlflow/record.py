@@ -6,13 +6,16 @@ because the run's copy is the one from which secrets are removed.
 
 import os
 import threading
-from typing import Any, Dict, List, NamedTuple, Optional, Set, Tuple
+from typing import Any, Dict, List, NamedTuple, Optional, Set, Tuple, Union
 
 from .events import Event, EventLog, stored_ids
 from .series import Point, Repeats
 
 Place = Tuple[str, str]
 """The ID of a rankzero run, and a name in it."""
+
+Source = Union[int, str]
+"""Who logged a series: a rank, or the instance of a pool process."""
 
 MODEL_PREFIX = "m-"
 
@@ -35,6 +38,12 @@ class Record:
         self.metrics: Dict[str, List[Place]] = {}
         self.prefixes: Dict[str, str] = {}
         """For each rankzero run that has data of this one, what its names start with."""
+        self.owned_run = ""
+        """The last of those that a rank has logged it to."""
+        self.owners: List[Dict[str, Any]] = []
+        """The processes of those ranks."""
+        self.pool: Set[str] = set()
+        """The instances of the processes that have opened it by its ID while it was live."""
         self.continuations: List[str] = []
         """Rankzero runs that were started only to continue this one."""
         self.folders: Dict[str, str] = {}
@@ -43,7 +52,7 @@ class Record:
         """The latest metrics when a single rank ended the run. The status of a live run has them later."""
         self.scores: List[Dict[str, Any]] = []
         """The metrics of a model, as arguments of `Metric`."""
-        self._repeats: Dict[Place, Dict[int, Repeats]] = {}
+        self._repeats: Dict[Place, Dict[Source, Repeats]] = {}
         self._times: Dict[Tuple[str, str], int] = {}
         self._log = EventLog(key)
 
@@ -59,10 +68,12 @@ class Record:
                 self._apply(event, is_own=False)
         return self
 
-    def repeats(self, place: Place, rank: Optional[int] = None) -> Repeats:
+    def repeats(self, place: Place, rank: Optional[Source] = None) -> Repeats:
         """Those of `rank`, by default of the lowest rank that has any."""
         by_rank = self._repeats.get(place, {})
-        return by_rank.get(min(by_rank, default=0) if rank is None else rank) or Repeats()
+        if rank is None:
+            rank = min((one for one in by_rank if isinstance(one, int)), default=0)
+        return by_rank.get(rank) or Repeats()
 
     def _apply(self, event: Event, is_own: bool) -> None:
         kind = event["is"]
@@ -88,14 +99,22 @@ class Record:
         elif kind == "final":
             self.final = {key: (step, value) for key, (step, value) in event["metrics"].items()}
         elif kind == "joined":
-            self.final.clear()
-            self.prefixes.setdefault(event["run"], event["prefix"])
+            self._join(event)
         elif kind == "continued":
             self.continuations.append(event["run"])
         elif kind == "files":
             self.folders[event["run"]] = event["folder"]
         elif kind == "score":
             self.scores.append(event["metric"])
+
+    def _join(self, event: Event) -> None:
+        self.final.clear()
+        self.prefixes.setdefault(event["run"], event["prefix"])
+        if "pool" in event:
+            self.pool.add(event["pool"])
+        elif "owner" in event:
+            self.owners = [*(self.owners if event["run"] == self.owned_run else []), event["owner"]]
+            self.owned_run = event["run"]
 
     def _is_newest(self, what: Tuple[str, str], event: Event, is_own: bool) -> bool:
         if not is_own and event["time"] < self._times.get(what, 0):

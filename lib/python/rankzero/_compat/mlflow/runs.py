@@ -166,13 +166,13 @@ def info_of(**facts: Any) -> RunInfo:
 
 
 def history_of(record: Record, key: str) -> List[Point]:
-    """All values of a metric, merged over ranks and sorted by step."""
+    """All values of a metric, sorted by step. Those of ranks are merged, and those of a pool are not."""
     places = record.metrics.get(key, [])
     # A part has no run of its own, and a run that MLflow did not create may have unrecorded values.
     if host_of(record.id) == record.id and all(run != record.id for run, _ in places):
         own = (record.id, key)
         places = places if ("metrics", own) in _taken() else [own, *places]
-    points = [point for place in places for point in record.repeats(place).history(_stored(place))]
+    points = [point for place in places for point in _history_at(record, place)]
     return sorted(points, key=lambda point: point[0])
 
 
@@ -183,6 +183,25 @@ def host_of(run_id: str) -> str:
 
 def _taken() -> Set[Tuple[str, Place]]:
     return {place for record in all_records() for place in list(record.places)}
+
+
+def _history_at(record: Record, place: Place) -> List[Point]:
+    if not record.pool:
+        return record.repeats(place).history(_stored(place))
+    run, name = place
+    pool: Dict[str, List[Point]] = {instance: [] for instance in sorted(record.pool)}
+    ranks: Dict[int, List[float]] = {}
+    for point in ask_table(["--what", "points", "--metric=%s" % name, "--", run.replace("_", ".")]):
+        if point["metric"] != name or point["superseded"] or point["rejected"]:
+            continue
+        if point["instance"] in pool:
+            pool[point["instance"]].append((point["step"], float(point["value"])))
+        else:
+            ranks.setdefault(point["step"], []).append(float(point["value"]))
+    points = record.repeats(place).history((step, sum(each) / len(each)) for step, each in ranks.items())
+    for instance, stored in pool.items():
+        points += record.repeats(place, instance).history(stored)
+    return points
 
 
 def _stored(place: Place) -> List[Point]:

@@ -5,6 +5,7 @@ part of it, under a prefix that no other part has. Ranks choose the same IDs and
 runs in the same order.
 """
 
+import os
 from itertools import count
 from math import isfinite
 from typing import Any, Dict, Iterable, Optional, Tuple
@@ -17,9 +18,10 @@ from ..._logger.worker_run import WorkerRun
 from ...types import Run
 from ..shims import say_once
 from .events import Event, claim
-from .record import Place, Record
+from .record import Place, Record, Source
 from .runs import id_of
 from .series import Series
+from .sharing import this_process
 
 NAME_TAG = "mlflow.runName"
 
@@ -27,13 +29,16 @@ NAME_TAG = "mlflow.runName"
 class Host:
     """A rankzero run, and the names that its MLflow runs have taken."""
 
-    def __init__(self, run: Run) -> None:
+    def __init__(self, run: Run, is_pool: bool = False) -> None:
         # A child process learns the run ID only once it has a journal.
         self.run = run._opened() if isinstance(run, ChildRun) else run
         self.id = id_of(self.run)
         self.is_parents = (
             isinstance(self.run, WorkerRun) and self.run._lifecycle.facts.open.get("source") == "child"
         )
+        self.pid = os.getpid()
+        self.pool = self.run._journal.instance if is_pool and isinstance(self.run, WorkerRun) else None
+        """The instance of this process, if it has joined the run of another one as a pool."""
         self.failure: Optional[BaseException] = None
         """Why the outermost MLflow run failed. The run ends with it when no part is running."""
         self.series: Dict[Tuple[str, str], Tuple[str, Series]] = {}
@@ -79,7 +84,8 @@ class Writer:
 
     def join(self, host: Host, prefix: str) -> None:
         self.host, self.prefix = host, prefix
-        self.record.write("joined", run=host.id, prefix=prefix)
+        who = {"owner": this_process()} if host.pool is None else {"pool": host.pool}
+        self.record.write("joined", run=host.id, prefix=prefix, **who)
 
     def log_metrics(self, metrics: Iterable[Metric]) -> None:
         values: Dict[str, float] = {}
@@ -95,7 +101,7 @@ class Writer:
             if series.latest.replace(step, float(metric.value)):
                 self.host.run._note_repeated(name)
             # The aggregator may move a call at a counted step, and a value with its own step must stay.
-            is_mixed = self.host.run.world_size > 1 and type(step) is not type(current)
+            is_mixed = type(step) is not type(current)
             if values and (step != current or name in values or is_mixed):
                 self.host.run.log(values, step=current)
                 values = {}
@@ -105,7 +111,7 @@ class Writer:
 
     def note_final(self) -> None:
         """Values of several ranks must be merged, so only the run can tell them."""
-        if self.host.run.world_size == 1 and len(self.record.prefixes) == 1:
+        if self.host.run.world_size == 1 and len(self.record.prefixes) == 1 and not self.record.pool:
             final = {key: (int(each.step), float(each.value)) for key, each in self.latest.items()}
             self.record.write("final", metrics=final)
 
@@ -155,7 +161,8 @@ class Writer:
         found = self.host.series.get((self.record.id, key))
         if found is not None:
             return found
-        place, rank = self._place("metrics", key), self.host.run.rank
+        place = self._place("metrics", key)
+        rank: Source = self.host.pool or self.host.run.rank
 
         def note(event: Event) -> None:
             self.record.write("repeat", place=place, rank=rank, **event)

@@ -40,7 +40,6 @@ class History:
         self._definitions = definitions
         self._store_media = store_media
         self._is_shared = is_shared
-        self._has_peers = run.world_size > 1
         self._last_steps: Dict[str, int] = {}
         """The last step of each metric, among the values that wandb would keep."""
 
@@ -74,7 +73,7 @@ class History:
             self._run._counts_rows = step is None
             if is_commit:
                 self.step = at + 1
-            marked = CountedStep(at) if is_counted and self._has_peers else at
+            marked = CountedStep(at) if is_counted else at
             if is_plain:
                 self._run.log(data, step=marked)
             else:
