@@ -1,5 +1,4 @@
 /** MLflow by its variable alone: scripts, autolog(), and frameworks that report to it. */
-import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { logToBothStores } from './mlflow-kit.ts'
 import { ofEachAge, ofNewest, onEach, RANKS, upTo } from './kit.ts'
@@ -16,16 +15,6 @@ ofEachAge('mlflow', (scripts) => {
     expect(place.status())
       .toMatchObject({ status: 'finished', project: 'digits', name: 'loop', ranks: RANKS })
     expect(place.assets()).toEqual(['notes/about.txt'])
-  })
-
-  it('merges the processes that open a live run by its ID, and keeps all their values', async () => {
-    const place = scripts()
-    const driver = join(import.meta.dirname, 'mlflow_shared.py')
-    const done = await place.supervised([], [place.python, driver], env)
-    expect(JSON.parse(done.stdout)).toEqual({ client: [0, 1, 10, 11, 20], subprocess: [0, 1, 10, 11] })
-    expect(place.runs()).toHaveLength(1)
-    const means = (name: string): unknown[] => place.rows('latest', '--metric', name).map(({ mean }) => mean)
-    expect([means('client'), means('subprocess')]).toEqual([[10, 6], [5, 6]])
   })
 
   it('experiments are there when somebody has created them', async () => {

@@ -1,4 +1,5 @@
 /** The MLflow drop-in keeps what MLflow's own store keeps. frameworks/mlflow.long.test.ts has more seeds. */
+import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { Scripts } from '../frameworks/kit.ts'
 import { logToBothStores, MLFLOW_ENV } from '../frameworks/mlflow-kit.ts'
@@ -61,4 +62,16 @@ it('keeps trials of child processes and models without a run, and warns once abo
   }
   const search = ['/usr/bin/env', 'grep', '-r', 'hidden-value', `${place.dir}/.mlflow`]
   expect(await place.run(search)).toMatchObject({ code: 1, stdout: '' })
+})
+
+it('merges the processes that open a live run by its ID, and keeps all their values', async () => {
+  const driver = join(import.meta.dirname, 'mlflow_shared.py')
+  const done = await place.supervised([], [place.python, driver], MLFLOW_ENV)
+  expect(JSON.parse(done.stdout)).toEqual({ client: [0, 1, 10, 11, 20], subprocess: [0, 1, 10, 11] })
+  expect(place.runs()).toHaveLength(1)
+  const means = (name: string): unknown[] => place.rows('latest', '--metric', name).map(({ mean }) => mean)
+  expect([means('client'), means('subprocess')]).toEqual([
+    [10, 6],
+    [5, 6],
+  ])
 })
