@@ -52,8 +52,13 @@ export interface Finding {
   ranks: number[]
   /** Absent for the default role. */
   role?: string
-  /** Counts optimizer steps as the script does. Null if unknown. */
+  /** Null if unknown. */
   step: number | null
+  /**
+   * What `step` counts: the steps of the charts, a trainer's where the charts have others, or optimizer steps
+   * since the process started. Absent in alerts, findings from logged values, and earlier releases.
+   */
+  stepCounter?: 'logged' | 'trainer' | 'optimizer'
   /** The finding in words. */
   message: string
   /** When it was first raised, in ms since the epoch. */

@@ -22,6 +22,16 @@ const LABELS: Readonly<Record<string, string>> = {
 
 export const findingLabel = ({ kind }: Finding): string => LABELS[kind] ?? kind
 
+export type FindingStep = Pick<Finding, 'step' | 'stepCounter'>
+
+/** Whether the step is known not to be one of the charts. */
+export const isOffChart = ({ stepCounter }: FindingStep): boolean =>
+  stepCounter !== undefined && stepCounter !== 'logged'
+
+/** Such as `step 90` or `optimizer step 22`. */
+export const stepText = (at: FindingStep): string =>
+  `${isOffChart(at) ? `${at.stepCounter} ` : ''}step ${at.step}`
+
 const whoOf = ({ role, ranks }: Pick<Stack, 'role' | 'ranks'>): string =>
   `${rolePrefix(role)}${ranksText(ranks)}`
 
@@ -40,7 +50,7 @@ export const findingLine = (finding: Finding): string =>
 export function findingSummary(finding: Finding): string {
   const { ranks, step } = finding
   const who = ranks.length === 0 ? 'origin unknown' : whoOf(finding)
-  return `${findingLabel(finding)}: ${who}${step === null ? '' : `, step ${step}`}`
+  return `${findingLabel(finding)}: ${who}${step === null ? '' : `, ${stepText(finding)}`}`
 }
 
 /** The traceback, or the stacks with the culprits' first. Each has a heading and lines, innermost last. */

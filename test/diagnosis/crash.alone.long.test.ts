@@ -24,13 +24,18 @@ afterEach(() => place.dispose())
 const OLD_KERNEL = { RANKZERO_NATIVE: '0' }
 
 it.each([
-  ['torchrun', 'exit', [1], /in fail \(crash_trainer\.py:\d+\) at step 20: SystemExit: no more shards$/],
-  ['torchrun', 'segfault', [1], /^Rank 1 was killed by SIGSEGV at step 20/],
+  [
+    'torchrun',
+    'exit',
+    [1],
+    /in fail \(crash_trainer\.py:\d+\) at optimizer step 20: SystemExit: no more shards$/,
+  ],
+  ['torchrun', 'segfault', [1], /^Rank 1 was killed by SIGSEGV at optimizer step 20/],
   ['torchrun', 'all', [0, 1], /^Ranks 0–1 failed in fail .* ValueError: bad batch/],
-  ['torchrun', 'kill', [1], /^Rank 1 was killed by SIGKILL at step 20/],
-  ['spawn', 'kill', [1], /^Rank 1 was killed by SIGKILL at step 20/],
-  ['spawn', 'raise', [1], /^Rank 1 failed in fail .* at step 20: ValueError: bad batch$/],
-  ['mpirun', 'kill', [1], /^Rank 1 was killed by SIGKILL at step 20/],
+  ['torchrun', 'kill', [1], /^Rank 1 was killed by SIGKILL at optimizer step 20/],
+  ['spawn', 'kill', [1], /^Rank 1 was killed by SIGKILL at optimizer step 20/],
+  ['spawn', 'raise', [1], /^Rank 1 failed in fail .* at optimizer step 20: ValueError: bad batch$/],
+  ['mpirun', 'kill', [1], /^Rank 1 was killed by SIGKILL at optimizer step 20/],
 ] as const)(
   '%s: %s',
   async (launcher, how, ranks, message) => {

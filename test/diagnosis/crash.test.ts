@@ -175,7 +175,7 @@ describe('the culprit', () => {
     const [finding] = verdict([fails(GLOO, T + 5), fails(error, T)])
     expect(finding).toMatchObject({ ranks: [1], step: 35, level: 'error', failure: { pid: 101, exit: 1 } })
     expect(finding!.message).toMatch(
-      /^Rank 1 failed in forward \(train\.py:47\) at step 35: OSError: .*shard$/,
+      /^Rank 1 failed in forward \(train\.py:47\) at optimizer step 35: OSError: .*shard$/,
     )
     expect(finding!.traceback).toContain('Traceback of')
     expect(JSON.stringify(finding)).not.toContain('hunter2secret')

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { Engine } from '../../lib/diagnosis/engine/engine.ts'
 import { FINDINGS_PER_KIND_MAX, LAUNCHES_MAX, PROCESS_SILENT_MS } from '../../lib/diagnosis/engine/limits.ts'
-import { scriptStep } from '../../lib/diagnosis/steps.ts'
+import { stepOfUpdate } from '../../lib/diagnosis/steps.ts'
 import type { Detector, DetectorInput, FindingDraft, Verdict } from '../../lib/diagnosis/types.ts'
 import type { Observation, ProbeIdentity } from '../../lib/record/diagnosis.ts'
 import { Findings } from '../../lib/state/metadata/findings.ts'
@@ -134,9 +134,21 @@ describe('launches', () => {
   test('steps are counted as the lowest logging rank counts them', () => {
     const { processes } = aggregator()
     processes.observe(observation({ rank: 0 }), T0)
-    expect(scriptStep(processes.launches(T0)[0]!, 5)).toBe(5)
+    expect(stepOfUpdate(processes.launches(T0)[0]!, 5)).toEqual({ step: 5, stepCounter: 'optimizer' })
     processes.observe(observation({ rank: 1 }, { counters: { stepOffset: 100 } }), T0)
-    expect(scriptStep(processes.launches(T0)[0]!, 5)).toBe(105)
+    expect(stepOfUpdate(processes.launches(T0)[0]!, 5)).toEqual({ step: 105, stepCounter: 'logged' })
+  })
+
+  test.each([
+    [{}, 1, 105],
+    [{ loggedStep: 2 }, 0, 105],
+    [{ loggedStep: 2 }, 1, 5],
+  ])('rank 0 has %o, and rank 1 has counted its steps (%i): step %i', (counters, counted, step) => {
+    const { processes } = aggregator()
+    processes.observe(observation({ rank: 0 }, { counters }), T0)
+    const own = { chartOffset: 100, chartFrom: 0, loggedStep: 104, counted }
+    processes.observe(observation({ rank: 1 }, { counters: own }), T0)
+    expect(stepOfUpdate(processes.launches(T0)[0]!, 5).step).toBe(step)
   })
 })
 

@@ -102,7 +102,7 @@ describe('a hang', () => {
       ranks: [700],
       step: 35,
       message:
-        'Rank 700 is stuck in read_shard (train.py:47) at step 35; ' +
+        'Rank 700 is stuck in read_shard (train.py:47) at optimizer step 35; ' +
         'ranks 0–699, 701–1023 wait in all_reduce',
     })
     expect(finding!.stacks!.map(({ ranks }) => ranks.length)).toEqual([1, 1023])
@@ -119,7 +119,8 @@ describe('a hang', () => {
     expect(three.run(25)).toMatchObject([
       {
         ranks: [0],
-        message: 'Rank 0 calls barrier in train (train.py:20) at step 35; ranks 1–2 wait in all_reduce',
+        message:
+          'Rank 0 calls barrier in train (train.py:20) at optimizer step 35; ranks 1–2 wait in all_reduce',
       },
     ])
     const both = /origin unknown: rank 0 waits in barrier.*; rank 1 waits in all_reduce/

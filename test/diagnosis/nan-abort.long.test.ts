@@ -83,7 +83,8 @@ describe('a whole job', () => {
     const events: RunEvent[] = []
     const command = [...ABORT, '--backend', 'webhook', '--', VENV_PYTHON, TRAINER, '1000000', job]
     const { code, stderr } = await place.run(command, { RANKZERO_WEBHOOK_URL: await receiver(events) })
-    const aborting = /NaN\/Inf: .* on rank 1 at step 20, .* Aborting the job \(--on-nan abort\)/g
+    const step = job.includes('metric') ? 'step 20' : 'optimizer step 20'
+    const aborting = RegExp(`NaN/Inf: .* on rank 1 at ${step}, .* Aborting the job \\(--on-nan abort\\)`, 'g')
     expect(code, stderr).not.toBe(0)
     expect(stderr.match(aborting), stderr).toHaveLength(1)
     expect(stderr).toContain('the job was aborted because its weights stayed NaN')
@@ -114,7 +115,7 @@ while True:
     time.sleep(0.005)`
     const env = { ...place.client, RANKZERO_ON_NAN: 'abort' }
     const { stderr } = await place.run([VENV_PYTHON, '-c', script], env)
-    expect(stderr).toMatch(/NaN\/Inf: .* at step 0/)
+    expect(stderr).toMatch(/NaN\/Inf: .* at optimizer step 0/)
     await until('the end of the run', 120_000, () => place.picture()?.state === 'ended')
     expect(place.status()).toMatchObject({ status: 'failed', failed: [], findings: [{ aborted: true }] })
   })

@@ -32,7 +32,9 @@ it('kills every rank long after the first NaN, and reports one finding and no fa
   diverge(job).run(5).run(1, { final: true })
   expect(job.killed.size).toBe(3)
   expect(job.findings).toMatchObject([{ kind: 'nonfinite', ranks: [1], step: 20, aborted: true }])
-  expect(job.findings[0]?.message).toMatch(/on rank 1 at step 20.* Aborting the job \(--on-nan abort\)$/)
+  expect(job.findings[0]?.message).toMatch(
+    /on rank 1 at optimizer step 20.* Aborting the job \(--on-nan abort\)$/,
+  )
   const kill = { rank: 0, host: 'h', pid: 0, exit: null, signal: 'SIGKILL', cause: 'pidfd', lastStep: 1 }
   const failed = [-60_000, 0, 60_000].map((ms, rank) => ({
     ...kill,

@@ -16,7 +16,7 @@ from rankzero._diagnosis.cuda_clock import CudaClock
 from rankzero._diagnosis.flight_recorder import _unfinished
 from rankzero._diagnosis.gc_clock import GcClock
 from rankzero._diagnosis.probe import Probe
-from rankzero._diagnosis.timing import COMPUTE, DATA, STREAM, WAIT, StepAnchor, StepTimer
+from rankzero._diagnosis.timing import COMPUTE, DATA, STREAM, WAIT, StepTimer
 
 
 class WithProbe(unittest.TestCase):
@@ -104,28 +104,6 @@ class GarbageCollection(unittest.TestCase):
         clock.close()
         self.assertEqual((frames, gc.callbacks), ([], []))
         self.assertTrue(totals[0] < totals[1] < totals[2])
-
-
-class Anchor(unittest.TestCase):
-    def offset(self, logged: List[int], is_step_end: bool = False) -> float:
-        """`logged[n]` is the script's last logged step when step n is observed."""
-        counters = [math.nan] * len(format.COUNTERS)
-        anchor = StepAnchor(counters, iter(logged).__next__)
-        for step in range(len(logged)):
-            counters[format.STEPS] = step
-            anchor.observe(is_step_end)
-        return float(counters[format.STEP_OFFSET])
-
-    def test_follows_a_resumed_script(self) -> None:
-        self.assertEqual(self.offset([-1, 50, 51]), 50)
-        self.assertEqual(self.offset([-1, 50, 50, 50, 53, 53]), 50)
-
-    def test_ignores_epochs_and_token_counts(self) -> None:
-        self.assertTrue(math.isnan(self.offset([-1, 0, 0, 1, 1, 2, 2])))
-        self.assertTrue(math.isnan(self.offset([-1, 512, 1024, 1536])))
-
-    def test_allows_logging_before_the_optimizer_step(self) -> None:
-        self.assertEqual(self.offset([0, 1, 2], is_step_end=True), 0)
 
 
 class Gpu:

@@ -135,7 +135,7 @@ test('one of 1,024 noisy ranks is found, with what it costs', () => {
   expectOnly(job.check(true), 700, 40, 'compute')
   const [{ message, costMs, share, lostMs }] = job.findings as [Finding]
   expect(message).toMatch(
-    /^Rank 700 on node87 is slow in compute since step 40: 12\d ms of own work per step/,
+    /^Rank 700 on node87 is slow in compute since optimizer step 40: 12\d ms of own work per step/,
   )
   expect(costMs).toBeCloseTo(100, -1)
   expect(share).toBeCloseTo(0.81, 1)

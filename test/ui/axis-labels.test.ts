@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest'
 import type { Finding } from '../../lib/record/diagnosis.ts'
 import { axisOfRole, isSuperseded } from '../../lib/ui/model/core-axis.ts'
+import { findingSummary } from '../../lib/record/finding-text.ts'
 import { loggedStepOf } from '../../lib/ui/model/core-moments.ts'
 
 // Each metric is `name:axis:role`.
@@ -42,4 +43,21 @@ it.each([
   ['hang:a', undefined, undefined],
 ])('the finding %s with failure %o names the stored step %s', (id, failure, step) => {
   expect(loggedStepOf({ id, kind: id.split(':')[0], step: 37, failure } as Finding)?.step).toBe(step)
+})
+
+it.each([
+  ['logged', 37, 'step 37'],
+  ['optimizer', undefined, 'optimizer step 37'],
+  ['trainer', undefined, 'trainer step 37'],
+])('a finding that counts %s steps names the stored step %s', (stepCounter, step, text) => {
+  const finding = {
+    id: 'crash:a',
+    kind: 'crash',
+    ranks: [0],
+    step: 37,
+    stepCounter,
+    failure: { lastStep: 37 },
+  }
+  expect(loggedStepOf(finding as Finding)?.step).toBe(step)
+  expect(findingSummary(finding as Finding)).toBe(`crash: rank 0, ${text}`)
 })

@@ -4,10 +4,11 @@ import { DEFAULT_ROLE } from '../../record/index.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { AUTOMATIC_PREFIX } from '../../state/membership/runners.ts'
 
-/** A crash has its rank's last logged step, unless the probe has counted optimizer steps. */
+/** For a crash that an earlier release has stored. Newer ones say what they count in their message. */
 export function crashStepNote({ findings = [], members }: RunStatus): [name: string, text: string][] {
   const step = findings.findLast(
-    ({ failure, step }) => failure !== undefined && step !== null && step !== failure.lastStep,
+    ({ failure, step, stepCounter }) =>
+      stepCounter === undefined && failure !== undefined && step !== null && step !== failure.lastStep,
   )?.step
   if (step === undefined || members.every(({ lastStep }) => lastStep === null)) return []
   return [

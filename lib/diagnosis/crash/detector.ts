@@ -2,7 +2,7 @@
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import type { Failure } from '../../record/run-status.ts'
 import { withoutSecrets } from '../../record/secrets.ts'
-import { scriptStep } from '../steps.ts'
+import { loggedStep, stepInProgress } from '../steps.ts'
 import type { Detector, DetectorInput, FindingDraft, Launch, RunEnding, Verdict } from '../types.ts'
 import { ATTEMPT_GAP_MS, DEATH_LAG_MS, ORIGIN_WAIT_MS, SETTLE_MS } from './limits.ts'
 import { crashMessage } from './message.ts'
@@ -181,15 +181,16 @@ function draftOf(id: string, origin: Origin, launch: Launch | undefined): Findin
   // Before the message is cut, which could leave half of a secret.
   const failure = { ...raw, recovered: false, ...(raw.error && { error: withoutSecrets(raw.error) }) }
   const ranks = origin.culprits.map((one) => one.failure.rank).sort((a, b) => a - b)
-  const step = own !== null && launch !== undefined ? scriptStep(launch, own) : failure.lastStep
+  const { lastStep } = failure
+  const at = launch === undefined ? loggedStep(lastStep) : stepInProgress(launch, own ?? 0, lastStep)
   return {
     id,
     kind: 'crash',
     level: 'error',
     ranks,
     ...(failure.role !== undefined && { role: failure.role }),
-    step,
-    message: crashMessage({ ...origin, first: { ...origin.first, failure } }, ranks, step),
+    ...at,
+    message: crashMessage({ ...origin, first: { ...origin.first, failure } }, ranks, at),
     ...(traceback !== undefined && { traceback }),
     ...(ranks.length > 0 && { failure }),
   }

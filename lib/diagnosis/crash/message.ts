@@ -1,16 +1,17 @@
 /** The message of a crash finding. Pure. */
-import { shortenAtWord } from '../../record/finding-text.ts'
+import { shortenAtWord, type FindingStep } from '../../record/finding-text.ts'
 import { uncoloured } from '../../record/lines.ts'
 import { ranksText } from '../../record/rank-text.ts'
 import { rolePrefix } from '../../record/role-names.ts'
+import { atStep } from '../steps.ts'
 import { ERROR_CHARS_MAX } from './limits.ts'
 import type { Origin } from './origin.ts'
 import type { Suspect } from './suspects.ts'
 
 /** @param ranks The culprits in ascending order. */
-export function crashMessage({ first }: Origin, ranks: readonly number[], step: number | null): string {
+export function crashMessage({ first }: Origin, ranks: readonly number[], at: FindingStep): string {
   const { failure, frame } = first
-  const when = step === null ? '' : ` at step ${step}`
+  const when = atStep(at)
   if (ranks.length === 0) return `The job failed${when}, origin unknown: ${symptom(first)}`
   const who = `${rolePrefix(failure.role)}${ranksText(ranks)}`
   const subject = failure.role === undefined ? `R${who.slice(1)}` : who

@@ -1,6 +1,8 @@
 /** Decides which ranks cause a pause in which some ranks wait in a collective, and describes it. */
+import type { FindingStep } from '../../record/finding-text.ts'
 import { rolePrefix } from '../../record/role-names.ts'
 import { type PendingCollective, userFrame } from '../../record/stacks.ts'
+import { atStep } from '../steps.ts'
 import { MESSAGE_GROUPS_MAX } from './limits.ts'
 import type { RankWatch } from './rank-watch.ts'
 import { ranksText } from '../../record/rank-text.ts'
@@ -153,15 +155,14 @@ function clauses(groups: readonly RankWatch[][], clause: (ranks: RankWatch[]) =>
 }
 
 /**
- * @param step Null if unknown.
  * @param unseen Ranks without a probe.
  */
 export function describe(
   { cause, culprits, waiting }: Blame,
-  step: number | null,
+  at: FindingStep,
   unseen: readonly number[],
 ): string {
-  const when = step === null ? '' : ` at step ${step}`
+  const when = atStep(at)
   const [isUnknown, withSize] = [culprits.length === 0, cause === 'size']
   const waits = clauses(
     groupBy(waiting, (rank) => `${callOf(rank, withSize)} ${isUnknown ? placeOf(rank) : ''}`),
@@ -180,14 +181,14 @@ export function describe(
 }
 
 /** For a job without a process group, in which no rank does anything. */
-export function describeIdle(ranks: readonly RankWatch[], step: number | null, minutes: number): string {
+export function describeIdle(ranks: readonly RankWatch[], at: FindingStep, minutes: number): string {
   const places = clauses(groupBy(ranks, placeOf), (group) => {
     const [place = ''] = group.map(placeOf)
     return place === ''
       ? `${subject(group, 'has', 'have')} no stack`
       : `${subject(group, 'is', 'are')} in ${place}`
   })
-  const when = step === null ? '' : ` at step ${step}`
+  const when = atStep(at)
   const why = `no rank has used the CPU, done I/O or logged for ${minutes} minutes`
   return `The job may hang${when}: ${why}. Origin unknown: ${places}`
 }

@@ -7,7 +7,7 @@ import type { Finding } from '../../record/diagnosis.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import { ranksText } from '../../record/rank-text.ts'
 import { groupStacks, STOPPED, type RankStack } from '../../record/stacks.ts'
-import { scriptStep } from '../steps.ts'
+import { stepInProgress } from '../steps.ts'
 import type { Detector, DetectorInput, FindingDraft, Launch, Verdict } from '../types.ts'
 import { blame, describe, describeIdle, markRanksAhead, markUnmatched, type Blame } from './blame.ts'
 import * as limits from './limits.ts'
@@ -147,7 +147,7 @@ class LaunchWatch {
     const hasStacks = requestStacks(ranks, input.now, limits.SAMPLE_MS_MAX, actions)
     if (pause < limits.IDLE_MS || !hasStacks || hasCrashed(launch, this.#since, input)) return
     const finding = findingOf(launch, ranks, { cause: 'unknown', culprits: [], waiting: living }, this.#since)
-    const message = describeIdle(living, finding.step, limits.IDLE_MS / 60_000)
+    const message = describeIdle(living, finding, limits.IDLE_MS / 60_000)
     const note = input.onHang === 'abort' ? '. A job without a process group is never aborted' : ''
     actions.findings.push({ ...finding, id: idleId(launch), level: 'warning', message: message + note })
   }
@@ -223,8 +223,7 @@ function blameOf(launch: Launch, ranks: readonly RankWatch[]): Blame | null {
 
 function findingOf(launch: Launch, ranks: readonly RankWatch[], found: Blame, since: number): FindingDraft {
   const { steps = 0 } = (found.culprits[0] ?? found.waiting[0]!).process.counters
-  // Zero also means that the script has no PyTorch optimizer.
-  const step = steps === 0 ? null : scriptStep(launch, steps)
+  const at = stepInProgress(launch, steps)
   const seen = new Set(launch.processes.map(({ rank }) => rank))
   const unseen = Array.from({ length: launch.worldSize }, (_, rank) => rank).filter((rank) => !seen.has(rank))
   const culprits = found.culprits.map(({ process }) => process.rank)
@@ -236,8 +235,8 @@ function findingOf(launch: Launch, ranks: readonly RankWatch[], found: Blame, si
     level: 'error',
     ranks: culprits,
     ...(launch.role !== DEFAULT_ROLE && { role: launch.role }),
-    step,
-    message: describe(found, step, unseen),
+    ...at,
+    message: describe(found, at, unseen),
     stacks: stacks.sort((a, b) => hasCulprit(b) - hasCulprit(a)).slice(0, limits.STACK_GROUPS_MAX),
     since,
   }

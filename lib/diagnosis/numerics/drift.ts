@@ -1,8 +1,9 @@
 /** Finds replicas whose parameters differ although they must be equal. */
 import { least } from '../../base/extremes.ts'
 import type { Finding } from '../../record/diagnosis.ts'
+import { stepText, type FindingStep } from '../../record/finding-text.ts'
 import { ranksText } from '../../record/rank-text.ts'
-import { scriptStep } from '../steps.ts'
+import { stepOfUpdate } from '../steps.ts'
 import type { Detector, DetectorInput, FindingDraft, Launch, Verdict } from '../types.ts'
 import { DRIFT_CHECKS, EVIDENCE_WAIT_MS, PENDING_CHECKS_MAX, REPLICA_SETS_MAX } from './limits.ts'
 import { type Group, groupOf, numberOf, partition, ranksOf, roleField } from './peers.ts'
@@ -35,16 +36,16 @@ function replicasOf(samples: Iterable<Sample>): Sample[][] {
   return sets.filter((set) => set.length > 1 && set.length === (set[0]!.group?.size ?? set.length))
 }
 
-function findingOf(id: string, launch: Launch, set: readonly Sample[], step: number | null): FindingDraft {
+function findingOf(id: string, launch: Launch, set: readonly Sample[], at: FindingStep): FindingDraft {
   const majority = partition(set, (one) => one.parameters).find(({ length }) => 2 * length > set.length)
   const ranks = majority ? ranksOf(set.filter((one) => one.parameters !== majority[0]!.parameters)) : []
-  const since = step === null ? '' : `, first seen at step ${step}`
+  const since = at.step === null ? '' : `, first seen at ${stepText(at)}`
   const message = majority
     ? `The parameters of ${ranksText(ranks)} differ from those of the other ${majority.length} replicas` +
       `${since}. Look for an update that only some ranks make.`
     : `The parameters of ${ranksText(ranksOf(set))} differ${since}; origin unknown. ` +
       'Check that the replicas start out equal and that gradients are averaged.'
-  return { id, kind: 'drift', level: 'warning', ranks, ...roleField(launch.role), step, message }
+  return { id, kind: 'drift', level: 'warning', ranks, ...roleField(launch.role), ...at, message }
 }
 
 class LaunchDrift {
@@ -97,7 +98,7 @@ class LaunchDrift {
     if (difference.checks < DRIFT_CHECKS) return
     const known = findings.find((one) => one.id === id && one.resolvedAt === undefined)
     const first = least([...windows.values()].map((one) => one.step))
-    const draft = findingOf(id, launch, set, scriptStep(launch, first))
+    const draft = findingOf(id, launch, set, stepOfUpdate(launch, first))
     // The first verdict is the closest to the cause.
     if (known === undefined && !verdict.findings.some((one) => one.id === id)) verdict.findings.push(draft)
   }

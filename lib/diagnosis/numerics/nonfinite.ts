@@ -3,7 +3,7 @@ import { flushMsOf } from '../../base/cadence.ts'
 import { least } from '../../base/extremes.ts'
 import type { LoggedNonfinite } from '../../record/nonfinite.ts'
 import { ranksText } from '../../record/rank-text.ts'
-import { atStep, scriptStep } from '../steps.ts'
+import { atStep, stepOfUpdate } from '../steps.ts'
 import type {
   Detector,
   DetectorInput,
@@ -62,24 +62,24 @@ export function originOf(
   const reported = new Set(reports.map(({ process }) => process))
   const cleared = launch.processes.filter((process) => isCleared(process, first, evidence))
   const heard = new Set([...reported, ...cleared]).size
-  const waitedMs = now - least(reports.map(({ at }) => at))
+  const waitedMs = now - least(reports.map((one) => one.at))
   if (heard < launch.worldSize && !final && waitedMs < EVIDENCE_WAIT_MS) return null
 
-  const step = scriptStep(launch, first)
+  const at = stepOfUpdate(launch, first)
   // After a restore, another NaN is another fault.
   const isLater = reports.every((one) => reportOf(one.process).some((earlier) => earlier.step < one.step))
   const finding = (ranks: number[], message: string): FindingDraft => {
     const id = `nonfinite:${launch.id}${isLater ? ':diverged' : ''}`
-    return { id, kind: 'nonfinite', level: 'error', ranks, ...roleField(launch.role), step, message }
+    return { id, kind: 'nonfinite', level: 'error', ranks, ...roleField(launch.role), ...at, message }
   }
   const ranks = ranksOf(sources.map(({ process }) => process))
-  const where = `The gradient became NaN or infinite on ${ranksText(ranks)}${atStep(step)}`
+  const where = `The gradient became NaN or infinite on ${ranksText(ranks)}${atStep(at)}`
   if (launch.worldSize === 1 && ranks.length === 1) return finding(ranks, `${where}.`)
   if (ranks.length === 0) {
-    return finding([], `Parameters became NaN or infinite${atStep(step)}; origin unknown.`)
+    return finding([], `Parameters became NaN or infinite${atStep(at)}; origin unknown.`)
   }
   if (ranks.length === launch.worldSize) {
-    return finding([], `The gradient became NaN or infinite on all ranks${atStep(step)}; origin unknown.`)
+    return finding([], `The gradient became NaN or infinite on all ranks${atStep(at)}; origin unknown.`)
   }
   if (ranks.length + cleared.length < launch.worldSize) {
     return finding([], `${where}; origin unknown, because not all other ranks could be checked.`)

@@ -1,15 +1,15 @@
 /** The finding for a slow rank. Pure. */
+import { stepText, type FindingStep } from '../../record/finding-text.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import type { FindingDraft } from '../types.ts'
 import { RESTATE_FACTOR } from './limits.ts'
 import type { Phase } from './series.ts'
 
-export interface SlowRank {
+export interface SlowRank extends FindingStep {
   id: string
   role: string
   rank: number
   host: string
-  step: number | null
   phase: Phase | null
   /** What was measured: time without waiting for other ranks, or time between logged steps. */
   measure: 'own work' | 'wall time'
@@ -47,7 +47,7 @@ export function stragglerFinding(slow: SlowRank): FindingDraft {
   const share = Math.min(1, excessMs / wallMs)
   const who = role === DEFAULT_ROLE ? `Rank ${rank}` : `Rank ${rank} of role ${role}`
   const where = phase === null ? '' : ` in ${PHASE_NAMES[phase]}`
-  const since = step === null ? '' : ` since step ${step}`
+  const since = step === null ? '' : ` since ${stepText(slow)}`
   const message =
     `${who} on ${host} is slow${where}${since}: ${timeText(usualMs + excessMs)} of ${measure} per step, ` +
     `against ${timeText(usualMs)} on the other ranks. ` +
@@ -60,6 +60,7 @@ export function stragglerFinding(slow: SlowRank): FindingDraft {
     ranks: [rank],
     ...(role !== DEFAULT_ROLE && { role }),
     step,
+    ...(slow.stepCounter !== undefined && { stepCounter: slow.stepCounter }),
     message,
     ...(phase !== null && { phase }),
     ratio: rounded(ratioOf(slow)),

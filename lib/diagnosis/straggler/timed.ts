@@ -6,7 +6,8 @@
  */
 import type { Finding } from '../../record/diagnosis.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
-import { scriptStep } from '../steps.ts'
+import type { FindingStep } from '../../record/finding-text.ts'
+import { stepOfUpdate } from '../steps.ts'
 import type { Detector, DetectorInput, FindingDraft, Launch, ObservedProcess, Verdict } from '../types.ts'
 import { excessOf, lowerMedian, slowdownOf, type Slowdown } from './compare.ts'
 import { isUpToDate, ratioOf, stragglerFinding } from './finding.ts'
@@ -215,7 +216,8 @@ function report(
     return { ...known, lostMs }
   }
   const { role, rank, host } = process
-  const step = isOpen(known) ? known.step : episode.step === null ? null : scriptStep(launch, episode.step)
+  const begun = episode.step === null ? { step: null } : stepOfUpdate(launch, episode.step)
+  const { step, stepCounter }: FindingStep = isOpen(known) ? known : begun
   const isStarved = slow.delayMs >= STARVED_SHARE * excessMs
   const figures = { usualMs, excessMs, wallMs, isStarved, phase: slow.phase }
   const finding = stragglerFinding({
@@ -224,6 +226,7 @@ function report(
     rank,
     host,
     step,
+    ...(stepCounter !== undefined && { stepCounter }),
     measure: 'own work',
     ...figures,
   })

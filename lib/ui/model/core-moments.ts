@@ -1,7 +1,7 @@
 /** The events of a run's timeline. Pure. */
 import type { Finding } from '../../record/diagnosis.ts'
 import { failureSummary, signalText } from '../../record/failure-text.ts'
-import { findingSummary } from '../../record/finding-text.ts'
+import { findingSummary, isOffChart } from '../../record/finding-text.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import { ranksText } from '../../record/rank-text.ts'
 import { rolePrefix } from '../../record/role-names.ts'
@@ -38,12 +38,13 @@ export function momentsOf(status: RunStatus, starts: ReadonlyMap<string, number>
 const lastStepOf = ({ lastStep: step, role = DEFAULT_ROLE, at }: Failure): LoggedStep | undefined =>
   step === null ? undefined : { step, role, at }
 
-/** Undefined for findings of the PyTorch probe: they count optimizer steps, which are not stored steps. */
+/** Undefined unless the step is a stored one. The probes of earlier releases did not say what they count. */
 export function loggedStepOf(finding: Finding): LoggedStep | undefined {
   const { id, kind, step, role = DEFAULT_ROLE, at, failure } = finding
-  if (step === null) return undefined
+  if (step === null || isOffChart(finding)) return undefined
   if (failure?.lastStep === step) return lastStepOf(failure)
-  return kind === 'alert' || id.startsWith(`${kind}:logged:`) ? { step, role, at } : undefined
+  const isLogged = finding.stepCounter === 'logged' || kind === 'alert' || id.startsWith(`${kind}:logged:`)
+  return isLogged ? { step, role, at } : undefined
 }
 
 const launchAt = ({ launches }: RunStatus, at: number, role = DEFAULT_ROLE): LaunchStatus | undefined =>

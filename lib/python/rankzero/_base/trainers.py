@@ -19,7 +19,7 @@ class TrainerStep:
     def __init__(self, trainer: Any, read: Callable[[Any], int], first: int) -> None:
         """`first`: the step at which the trainer logs the values of its first optimizer step."""
         self._trainer, self._read = ref(trainer), read
-        self._first = first
+        self.first = first
 
     def completed(self) -> Optional[int]:
         """The steps before the one in progress, also of earlier jobs. None if the trainer is gone."""
@@ -32,7 +32,7 @@ class TrainerStep:
     def logged_at(self) -> Optional[int]:
         """The step at which the trainer logs the values of the step in progress."""
         completed = self.completed()
-        return None if completed is None else completed + self._first
+        return None if completed is None else completed + self.first
 
 
 def find_trainer() -> Optional[TrainerStep]:

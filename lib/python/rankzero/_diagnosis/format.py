@@ -46,8 +46,23 @@ COUNTERS = (
     "timeoutMs",
     "left",
     "resumed",
+    "chartOffset",
+    "chartStride",
+    "chartFrom",
+    "chartApart",
+    "loggedStep",
+    "counted",
 )
-UNKNOWN_AT_START = ("finiteStep", "stepOffset", "stepAt", "firstStepAt", "timeoutMs")
+UNKNOWN_AT_START = (
+    "finiteStep",
+    "stepOffset",
+    "stepAt",
+    "firstStepAt",
+    "timeoutMs",
+    "chartOffset",
+    "chartStride",
+    "loggedStep",
+)
 
 STEPS = COUNTERS.index("steps")
 """Optimizer steps that this process has completed, which is also the index of the step in progress."""
@@ -84,5 +99,15 @@ LEFT = COUNTERS.index("left")
 """1 once the process has left this probe's run, and goes on. The probe then counts as ended."""
 RESUMED = COUNTERS.index("resumed")
 """1 if training continues from a checkpoint, so that `steps` alone is not the script's step."""
+CHART_OFFSET = COUNTERS.index("chartOffset")
+CHART_STRIDE = COUNTERS.index("chartStride")
+CHART_FROM = COUNTERS.index("chartFrom")
+"""From update `chartFrom` on, the charts have update n at step `chartOffset + chartStride * n`."""
+CHART_APART = COUNTERS.index("chartApart")
+"""1 if that is a trainer's step, and the script's metrics are stored by another counter."""
+LOGGED_STEP = COUNTERS.index("loggedStep")
+"""The step of the script's last call, as of the last update, batch or record."""
+COUNTED = COUNTERS.index("counted")
+"""1 if the process has counted that step itself, in a job with several ranks."""
 TOTALS = COUNTERS.index("wallMs")
 """The first of six totals over all timing samples, in the order of a sample's columns."""

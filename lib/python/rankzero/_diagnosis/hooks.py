@@ -26,11 +26,11 @@ class TorchHooks:
         torch: Any,
         on_group: Callable[[Optional[Tuple[int, int]]], None],
         on_step: Callable[[], None],
-        logged_step: Callable[[], int],
+        script: Callable[[], Any],
     ) -> None:
         """`on_group` and `on_step` may start a probe and attach it. `on_step` is for the first step only."""
         self._torch, self._on_group, self._on_step = torch, on_group, on_step
-        self._logged_step = logged_step
+        self._script = script
         self._training: Optional[Training] = None
         self._has_stepped = self._has_methods = self._has_cuda = False
         self._skipped: Dict[str, object] = {}
@@ -52,7 +52,7 @@ class TorchHooks:
             probe.disable(check, error)
         if "torch" in self._skipped:
             return
-        self._training = Training(self._torch, probe, self._patcher, self._logged_step)
+        self._training = Training(self._torch, probe, self._patcher, self._script)
         if not self._has_methods:
             self._has_methods = True
             self._wrap_methods()

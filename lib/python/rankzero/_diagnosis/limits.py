@@ -54,3 +54,5 @@ BATCH_PARTS_MAX = 32
 """Tensors, containers and other values of one batch that are read."""
 BATCH_TEXT_CHARS = 256
 """Characters of a string in a batch that are read."""
+STEP_HISTORY = 256
+"""Updates whose chart steps are kept. It must reach back to the onset of a NaN, so beyond DIVERGED_STEPS."""

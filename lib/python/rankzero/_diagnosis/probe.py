@@ -45,6 +45,8 @@ class Probe:
         """The `Graph` that some thread is capturing, which a query could invalidate."""
         self.disabled: Dict[str, str] = {}
         """The reason for each check that is off."""
+        self.before_record: Callable[[str], None] = lambda _: None
+        """Called with the type of each record, in the thread that emits it."""
         self._callbacks: Dict[str, List[Tuple[str, Callback]]] = {event: [] for event in EVENTS}
 
     @property
@@ -87,6 +89,7 @@ class Probe:
         if self.is_closed:
             return
         try:
+            self.before_record(type)
             self._files.append({"type": type, "at": round(time.time() * 1000), "step": self.step, **fields})
         except OSError as error:
             # Shared memory is full, or the directory is gone. Observations are soft state.

@@ -35,7 +35,7 @@ DROP_INS = (
 
 _probe: Optional[Probe] = None
 _hooks: Optional["TorchHooks"] = None
-_logged_step: Optional[Callable[[], int]] = None
+_script: Any = None
 _has_handlers = False
 _has_left_a_run = False
 """From then on, the process has a probe only while one of its runs is open."""
@@ -59,18 +59,18 @@ def at_startup() -> None:
         _begin(fields, os.environ)
 
 
-def join(origin: Mapping[str, Any], env: Mapping[str, str], logged_step: Callable[[], int]) -> None:
+def join(origin: Mapping[str, Any], env: Mapping[str, str], script: Any) -> None:
     """Called by `init()`, possibly by that of another version of rankzero: keep the signature.
 
     Args:
         origin: The origin of the run's journal.
         env: The environment, completed with the variables of the supervisor.
-        logged_step: Returns the step of the script's last `log()` call, or -1.
+        script: The `UpdateSteps` of the run. Earlier releases pass a function, which is ignored.
     """
-    global _logged_step
+    global _script
     if _probe is not None and _probe.counters[format.LOGGING]:
         _leave_run(_probe)
-    _logged_step = logged_step
+    _script = script if hasattr(script, "advance") else None
     _begin(identity.from_origin(origin, env), env).counters[format.LOGGING] = 1
     when_imported("torch", watch)
 
@@ -105,7 +105,7 @@ def watch(torch: Any) -> None:
         if _hooks is None:
             from .hooks import TorchHooks  # Processes without PyTorch start without it.
 
-            _hooks = TorchHooks(torch, _on_group, _on_step, lambda: _logged_step() if _logged_step else -1)
+            _hooks = TorchHooks(torch, _on_group, _on_step, lambda: _script)
             watch_children(os.path.abspath(shm_dir(os.environ)))
         if _probe is not None:
             _hooks.attach(_probe)
@@ -275,12 +275,12 @@ def _at_exit() -> None:
 
 
 def _close() -> None:
-    global _probe, _logged_step
+    global _probe, _script
     probe, _probe = _probe, None
     if probe is None:
         return
     if probe.identity["pid"] != os.getpid():
-        _logged_step = None
+        _script = None
     if _hooks is not None:
         _hooks.detach()
     with suppress_own(Exception):

@@ -8,7 +8,6 @@ import time
 from typing import Any, Callable, List, Optional
 
 from .._base.interrupts import suppress_own
-from .._base.trainers import TrainerStep
 from . import format
 from .gc_clock import GcClock
 from .limits import SAMPLE_S_MIN, TIMING_EVERY_S
@@ -133,40 +132,3 @@ class StepTimer:
             self.counters[index] += 1000 * sum(column)
         rows = [[*each[:2], *[int(1e5 * seconds + 0.5) / 100 for seconds in each[2:]]] for each in samples]
         self._probe.emit("timing", clock="host" if self.device is None else "cuda", samples=rows)
-
-
-class StepAnchor:
-    """Finds the script's own step number, which does not start at 0 after a resume.
-
-    A trainer knows it. Scripts also log by epoch or by token count, so a logged step counts only if it has
-    advanced exactly as the optimizer has.
-    """
-
-    def __init__(self, counters: Any, logged_step: Callable[[], int]) -> None:
-        self._counters, self._logged_step = counters, logged_step
-        self._logged = -1
-        self._offset: Optional[float] = None
-        self.seen_at = -1.0
-        """The step in which `observe` was last called."""
-        self.trainer: Optional[TrainerStep] = None
-
-    def end_step(self) -> None:
-        steps = self._counters[format.STEPS]
-        completed = None if self.trainer is None else self.trainer.completed()
-        if completed is not None:
-            # In each step, because the trainer also counts those that a gradient scaler skips.
-            self._counters[format.STEP_OFFSET] = completed - steps
-        elif self.seen_at != steps:
-            self.observe(is_step_end=True)
-
-    def observe(self, is_step_end: bool) -> None:
-        """Call once per step, as early as possible: the last `log()` then belongs to the previous step."""
-        self.seen_at = steps = self._counters[format.STEPS]
-        logged = self._logged_step()
-        if logged == self._logged or logged < 0 or self.trainer is not None:
-            return
-        offset = logged - (steps - 1)
-        if offset == self._offset:
-            # At the end of a step, a script that logs before optimizer.step() is one ahead.
-            self._counters[format.STEP_OFFSET] = 0 if is_step_end and offset == 1 else offset
-        self._logged, self._offset = logged, offset

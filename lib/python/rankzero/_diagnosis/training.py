@@ -12,6 +12,7 @@ from weakref import WeakKeyDictionary, WeakSet, ref
 from .._base.optimizer_steps import OptimizerSteps
 from .._base.trainers import find_trainer
 from . import format
+from .chart_steps import ChartSteps
 from .ddp_buckets import BucketWaits
 from .gpu import Gpu
 from .limits import OPTIMIZER_SWITCH_STEPS
@@ -21,18 +22,18 @@ from .loop import compiled_step, unknown
 from .patching import FAILED, GradientHooks, Patcher, untimed
 from .probe import Probe
 from .process_groups import shortest_timeout_ms
-from .timing import StepAnchor, StepTimer
+from .timing import StepTimer
 
 
 class Training:
     """The state of one probe in PyTorch. An `enter_` method returns whether its `leave_` method must run."""
 
-    def __init__(self, torch: Any, probe: Probe, patcher: Patcher, logged_step: Callable[[], int]) -> None:
+    def __init__(self, torch: Any, probe: Probe, patcher: Patcher, script: Callable[[], Any]) -> None:
         self.probe = probe
         self._torch = torch
         self._timer = StepTimer(probe)
         self._counters = probe.counters
-        self._anchor = StepAnchor(probe.counters, logged_step)
+        self._chart = ChartSteps(probe, script)
         self._thread = get_ident()
         """The thread that steps the optimizer. Other threads prefetch or save, and do not hold it up."""
         self._main: Callable[[], Any] = lambda: None
@@ -77,8 +78,7 @@ class Training:
             self._timer.data.leave()
         if batch is not FAILED:
             self._counters[format.BATCHES] += 1
-            if self._anchor.seen_at != self._counters[format.STEPS]:
-                self._anchor.observe(is_step_end=False)
+            self._chart.refresh()
             self.probe.fire("batch", batch)
 
     def enter_wait(self, _: Any = None) -> bool:
@@ -192,7 +192,7 @@ class Training:
         counters, timer = self._counters, self._timer
         if get_ident() != self._thread and not self._is_training_thread():
             self._thread = get_ident()
-        self._anchor.end_step()
+        self._chart.end_step()
         try:
             if timer.wait.depth:
                 timer.wait.abandon()
@@ -227,7 +227,7 @@ class Training:
         if seen[1] > 1:
             self._timer.skip_step()
         self._main = ref(optimizer)
-        self._anchor.trainer = find_trainer()
+        self._chart.trainer = find_trainer()
         self._calls.seen.clear()
         parameters = [each for group in optimizer.param_groups for each in group["params"]]
         if parameters:

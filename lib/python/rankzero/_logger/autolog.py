@@ -5,8 +5,8 @@ step. Invariants: nothing is imported, computed or waited for that the loop does
 the script stay its own; whatever goes wrong here, it is switched off and the loop goes on. The gradients are
 not touched, and only the Comet drop-in adds the loss.
 
-A record belongs to the trainer's step, or else to the step that the script names next. So it is written when
-the following step ends, or after the first step that finds its values back from the device.
+A record belongs to the trainer's step, or else to the step at which the script logs that update. So it is
+written when the following step ends, or after the first step that finds its values back from the device.
 """
 import os
 from collections import deque
@@ -24,6 +24,7 @@ from .._base.values import replicated_tensor
 from .._journal import forks
 from . import diagnosis
 from .recorder import Recorder
+from .update_steps import UpdateSteps
 
 MEMORY_EVERY_S = 10.0
 """The counters of a GPU are a dict of a hundred entries."""
@@ -80,6 +81,7 @@ class Auto:
         self._script_step = -1
         self._follows_script = True
         """Whether the script's step kept up with the count when it last changed."""
+        self._steps = UpdateSteps(lambda: self._run)
         self._trainer: Optional[TrainerStep] = None
         self._trainer_step: Optional[int] = None
         """Of the waiting record."""
@@ -140,6 +142,7 @@ class Auto:
             return
         if run is not self._run:
             self._run, self._waiting, self._ended = run, {}, 0.0
+            self._steps = UpdateSteps(lambda: self._run)
             self._assumed, self._last = run._first_step, run._first_step - 1
             self._script_step, self._follows_script = run._step, run._optimizer_steps is None
             self._count_from(run._optimizer_steps)
@@ -160,8 +163,9 @@ class Auto:
             if not self._calls.begins_step(optimizer):
                 return
             self._updates += 1
+            named = self._steps.advance()
             if self._waiting or self._arriving:
-                self.flush(run._recorder, is_last=False)
+                self.flush(run._recorder, False, named)
             self._trainer_step = None if self._trainer is None else self._trainer.logged_at()
             rate = optimizer.param_groups[0]["lr"]
             self._waiting = values = {}
@@ -243,18 +247,18 @@ class Auto:
         waiting = [(self._next(run), self._waiting)] if self._waiting else []
         return [[step, list(values)] for step, values in [*self._arriving, *waiting]]
 
-    def _next(self, run: Any) -> int:
-        """The step of the waiting record: that of the script's last call, or else the one after the last."""
+    def _next(self, run: Any, named: Optional[int] = None) -> int:
+        """The step of the waiting record: the script's for that update, or else the one after the last."""
         if self._trainer_step is not None:
             return self._trainer_step
         if run._counts_rows:
             return self._last + 1
-        named, last = run._step, self._last
+        named, last = self._steps.latest() if named is None else named, self._last
         if self._assumed and named < self._assumed:
             last = -1  # The script goes on from a checkpoint before the last step.
         return named if named > last else last + 1
 
-    def flush(self, recorder: Recorder, is_last: bool = True) -> None:
+    def flush(self, recorder: Recorder, is_last: bool = True, logged_at: Optional[int] = None) -> None:
         if recorder.state is not self._run:
             return
         values, self._waiting = self._waiting, {}
@@ -268,7 +272,7 @@ class Auto:
                 if values:
                     if before != self._script_step:
                         self._script_step, self._follows_script = before, self._last <= before + 1
-                    self._last = self._next(run)
+                    self._last = self._next(run, logged_at)
                     if before != self._assumed:
                         self._assumed = 0
                     if run._has_axis_pattern and (self._trainer_step is not None or run._counts_rows):

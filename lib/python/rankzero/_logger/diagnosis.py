@@ -11,6 +11,7 @@ from .._base.interrupts import raise_if_foreign, suppress_own
 from .._base.messages import say_line
 from .._diagnosis.boot import is_enabled
 from .._diagnosis.imports import when_imported
+from .update_steps import UpdateSteps
 
 STARTED_BY_SUPERVISOR = "_rankzero_probe._diagnosis.boot"
 """Under `rankzero run`, sitecustomize has loaded the probe under this alias. A process has only one probe."""
@@ -20,9 +21,8 @@ def join(run: Any, origin: Mapping[str, Any], env: Mapping[str, str]) -> None:
     """Starts the probe, or gives a running one the identity that `init()` resolved. Never raises."""
     if not is_enabled(env):
         return
-    weak: Any = ref(run)
     try:
-        _start().join(origin, env, lambda: -1 if getattr(weak(), "_counts_rows", True) else weak()._step)
+        _start().join(origin, env, UpdateSteps(ref(run)))
     except Exception as error:
         raise_if_foreign(error)
         with suppress_own(Exception):

@@ -6,11 +6,15 @@ that training went back. Of each metric the first and the last step with a value
 them counts as taken. Metrics that were always logged together share these two numbers, which is what makes
 the rule cheap: most calls have one pair. native/python/writer.c has take() and next_step(), too.
 """
-from typing import Container, Dict, List, Optional, Sequence
+from typing import Container, Dict, List, Optional, Sequence, Tuple
 
+from .._base.call_sites import Site, current_site
 from .._base.limits import STEP_MAX
 from .._journal.native import SpanState
 from .summary import matches
+
+SITES_MAX = 64
+"""Kinds of calls whose place in the training loop is looked at. Each costs every update a comparison."""
 
 
 class Span(SpanState):
@@ -30,12 +34,16 @@ class Span(SpanState):
 class Steps:
     def __init__(self) -> None:
         self._spans: Dict[str, Span] = {}
+        self.sites: List[Tuple[Span, Site]] = []
+        """For each kind of call of the script, one of its spans and where it was first made."""
 
     def spans_of(self, names: Sequence[str]) -> List[Span]:
         """Those of a kind of call, which is kept: the list grows when another has a part of the names."""
         spans = self._separate(names)
         for span in spans:
             span.calls.append(spans)
+        if spans and len(self.sites) < SITES_MAX and not names[0].startswith("torch/"):
+            self.sites.append((spans[-1], current_site()))
         return spans
 
     def _separate(self, names: Sequence[str]) -> List[Span]:

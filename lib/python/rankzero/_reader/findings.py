@@ -38,6 +38,7 @@ class Finding(_RequiredFinding, total=False):
     """A diagnosed problem or an alert. Its fields are described in docs/reference/diagnosis.md."""
 
     role: str
+    stepCounter: Literal["logged", "trainer", "optimizer"]
     resolvedAt: float
     phase: Literal["data", "compute", "gc"]
     costMs: float

@@ -1,7 +1,7 @@
 /** The panel that a click on a chart opens: the ranks, other metrics, events and log lines of one step. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { findingLine } from '../../../record/finding-text.ts'
+import { findingLine, isOffChart } from '../../../record/finding-text.ts'
 import { stepsText } from '../../model/core-axis.ts'
 import type { View } from '../../model/core-link.ts'
 import { loggedStepOf } from '../../model/core-moments.ts'
@@ -173,7 +173,7 @@ function Events({ spot: { run, around, times, axis } }: { spot: Spot }): JSX.Ele
   const isWithin = (value: number | null, [low, high]: Spot['around']): boolean =>
     value !== null && value >= low && value <= high
   const findings = (status.findings ?? []).filter(
-    ({ step, at }) => isWithin(step, around) || isWithin(at, times),
+    (one) => (!isOffChart(one) && isWithin(one.step, around)) || isWithin(one.at, times),
   )
   const rewinds = new Set(
     chartedRun(run)
