@@ -9,7 +9,7 @@ import atexit
 import os
 import sys
 from importlib import import_module
-from typing import TYPE_CHECKING, Any, Callable, Mapping, Optional, Tuple
+from typing import TYPE_CHECKING, Any, Mapping, Optional, Tuple
 
 from .._base.interrupts import raise_if_foreign, suppress_own
 from .._base.messages import say_line
