@@ -24,8 +24,8 @@ const offsetOf = ({ counters }: ObservedProcess): number | undefined =>
   counters['chartOffset'] ?? (counters['chartFrom'] === undefined ? counters['stepOffset'] : undefined)
 
 function fromHistory({ latest }: ObservedProcess, update: number): number | undefined {
-  const pairs = HISTORIES.map((type) => latest.get(type)?.record['steps']).filter(Array.isArray)
-  const step: unknown = pairs.flat().find((pair) => Array.isArray(pair) && pair[0] === update)?.[1]
+  const pairs = HISTORIES.flatMap((type) => latest.get(type)?.record['steps'])
+  const step = pairs.find((pair): pair is unknown[] => Array.isArray(pair) && pair[0] === update)?.[1]
   return typeof step === 'number' ? step : undefined
 }
 

@@ -36,7 +36,8 @@ def position_of(call: Site, update: Site) -> int:
         code, offset = update[at]
         later = _reachable(code, offset)
         if offset in later:
-            if call[at][1] not in later or (at < shared and _has_loop(update[shared + 1 :])):
+            is_in_loop = call[at][1] in later and offset in _reachable(code, call[at][1])
+            if not is_in_loop or (at < shared and _has_loop(update[shared + 1 :])):
                 return OUTSIDE
             return BEFORE if call[shared][1] < update[shared][1] else AFTER
     return OUTSIDE
