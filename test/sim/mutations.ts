@@ -33,8 +33,9 @@ const TRACKED = ['backend', 'backend-busy', 'backend-fails', 'backend-hangs', 'b
 export const MUTATIONS: readonly Mutation[] = [
   {
     what: 'ack before commit', file: 'lib/aggregator/intake.ts',
-    find: "      () => reply('ACK', { instance, seq: this.state.acked(instance) }),\n      decoded,\n    )",
-    replace: "      () => {},\n      decoded,\n    )\n    reply('ACK', { instance, seq: lastSeq })",
+    find: "    const member = this.state.roster.get(instance)\n    if (matching &&",
+    replace: "    reply('ACK', { instance, seq: lastSeq })\n"
+      + '    const member = this.state.roster.get(instance)\n    if (matching &&',
     laws: [ACK], knobs: ['kill-aggregator'],
   },
   {
