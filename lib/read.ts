@@ -419,7 +419,8 @@ export class RunReader {
 
   /**
    * Reads a logged table. Columns that hold only numbers are converted, and empty cells are null. If ranks
-   * logged different tables at the step, it returns that of the lowest rank and warns.
+   * logged different tables at the step, it returns the rows of all, in rank order. It omits a table whose
+   * columns differ from those of the lowest rank, and warns.
    * @param name The name that it was logged with. `.csv` or `.tsv` is optional.
    * @param step The step that it was logged at. Defaults to the newest version.
    * @throws RankzeroError `NO_SUCH_ARTIFACT` if there is no such table, or `NOT_READABLE` if its file cannot

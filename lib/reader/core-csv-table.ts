@@ -81,6 +81,33 @@ function distinctNames(head: readonly string[]): string[] {
   })
 }
 
+/** A table with the rows of several files. */
+export interface JoinedTable<Source> extends CsvTable {
+  /** In the order of their rows. */
+  sources: { source: Source; rows: number }[]
+}
+
+/**
+ * Joins the tables that have the same columns, in any order, and keeps the others apart. A table without rows
+ * counts only if all are empty, since a rank without samples may not know the columns.
+ */
+export function joinTables<Source>(parts: readonly (readonly [Source, CsvTable])[]): JoinedTable<Source>[] {
+  const filled = parts.filter(([, { rows }]) => rows.length > 0)
+  const widest = parts.toSorted(([, a], [, b]) => b.head.length - a.head.length).slice(0, 1)
+  const joined = new Map<string, JoinedTable<Source>>()
+  for (const [source, table] of filled.length > 0 ? filled : widest) {
+    const names = distinctNames(table.head)
+    const key = JSON.stringify([names.toSorted(), table.hasDecimalComma])
+    const all = joined.get(key) ?? { ...table, rows: [], sources: [] }
+    joined.set(key, all)
+    const order = distinctNames(all.head).map((name) => names.indexOf(name))
+    const isInOrder = order.every((from, to) => from === to)
+    for (const row of table.rows) all.rows.push(isInOrder ? row : order.map((at) => row[at] ?? ''))
+    all.sources.push({ source, rows: table.rows.length })
+  }
+  return [...joined.values()]
+}
+
 export function typedColumns({ head, rows, hasDecimalComma }: CsvTable): TypedColumn[] {
   return distinctNames(head).map((name, at) => {
     const texts = rows.map((row) => row[at] || null)

@@ -1,13 +1,25 @@
 /** Finds and reads a logged table. Both readers use it, Python's through `rankzero columns`. */
+import assert from 'node:assert'
 import { dirname, extname, join } from 'node:path'
 import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
 import { readPlain } from '../base/files.ts'
 import { printable } from '../base/printable.ts'
 import { sourceOfRun } from '../ledger/source.ts'
 import { openToRead } from '../query/index.ts'
-import { assetLogs, type LoggedAsset } from '../query/streams/asset-reader.ts'
+import { lastOfEachRank, SurvivingAssets, type AssetLog } from '../query/streams/surviving-assets.ts'
+import type { Asset } from '../record/index.ts'
 import { nearest } from '../record/nearest.ts'
-import { encodingOf, parseTable, typedColumns, type TypedColumn } from './core-csv-table.ts'
+import { ranksText } from '../record/rank-text.ts'
+import { groupBy } from '../state/group-by.ts'
+import { rankOf } from '../state/model.ts'
+import {
+  encodingOf,
+  joinTables,
+  parseTable,
+  typedColumns,
+  type CsvTable,
+  type TypedColumn,
+} from './core-csv-table.ts'
 import { numberOf } from './core-filter-fields.ts'
 import { TABLE_READ_BYTES_MAX } from './limits.ts'
 
@@ -33,43 +45,65 @@ export function readTable(
   if (step !== null && !Number.isSafeInteger(step)) {
     throw new RankzeroError('USAGE', 'the step of a table must be an integer', 'omit it to get the newest')
   }
-  const ledger = openToRead(dir)
-  let logs: LoggedAsset[]
+  const files = [...groupBy(logsAt(dir, name, step), ({ asset }) => asset.sha256).values()]
+  const logs = files.flatMap((same) => same.slice(0, 1))
+  if (logs.reduce((bytes, { asset }) => bytes + (asset.size ?? 0), 0) > TABLE_READ_BYTES_MAX) {
+    throw unreadable(name, `it is larger than ${TABLE_READ_BYTES_MAX / 2 ** 20} MiB`, READ_ITSELF)
+  }
+  sourceOfRun(dir).media(logs.map(({ asset }) => asset))
+  const [table, ...others] = joinTables(logs.map((log, at) => [files[at] ?? [], parsed(dir, log)] as const))
+  assert(table !== undefined, 'a table has a file')
+  if (others.length > 0) {
+    const omitted = others.flatMap(({ sources }) => sources.flatMap(({ source }) => source))
+    const ranks = [...new Set(omitted.map(({ member }) => rankOf(member).rank))].toSorted((a, b) => a - b)
+    const result = `the result omits the rows of ${ranksText(ranks)}; the run's assets list their files`
+    warn(printable(`ranks logged table '${name}' with different columns: ${result}`))
+  }
+  return typedColumns(table)
+}
+
+/** The last table of each rank at the step, in rank order. */
+function logsAt(dir: string, name: string, step: number | null): AssetLog[] {
+  const [ledger, assets] = [openToRead(dir), new SurvivingAssets()]
+  const all: AssetLog[] = []
   try {
-    logs = logsOf(
-      assetLogs(ledger, (one) => mayBeTable(one.name)),
-      name,
-    )
+    for (const logs of assets.read(ledger)) all.push(...logs.filter(({ asset }) => mayBeTable(asset.name)))
   } finally {
     ledger.close()
   }
-  const [asset, ...others] = newestByRank(logs.filter((one) => step === null || one.step === step))
-  if (asset === undefined) {
-    const steps = [...new Set(logs.map((one) => one.step ?? 'none'))].slice(-5).join(', ')
-    throw new RankzeroError(
-      'NO_SUCH_ARTIFACT',
-      printable(`table '${name}' was not logged at step ${step}; its latest steps are: ${steps}`),
-      'pass one of its steps, or omit the step to get the newest',
-    )
-  }
-  if (others.some((one) => one.step === asset.step && one.sha256 !== asset.sha256)) {
-    const result = `this is only the table of rank ${asset.rank}; the run's assets list the others`
-    warn(printable(`ranks logged different tables as '${name}' at the same step: ${result}`))
-  }
+  const logs = assets.surviving(logsOf(all, name))
+  const stepOf = ({ asset }: AssetLog): number => asset.step ?? -1
+  // Within a rank the order of logging decides, because a resume goes back in steps. Between ranks the step
+  // decides, because one may be behind.
+  const wanted = step ?? lastOfEachRank(logs).reduce((most, one) => Math.max(most, stepOf(one)), -1)
+  const found = lastOfEachRank(logs.filter((one) => stepOf(one) === wanted))
+  if (found.length > 0) return found
+  const steps = [...new Set(logs.map(({ asset }) => asset.step ?? 'none'))].slice(-5).join(', ')
+  const [why, remedy] =
+    logs.length === 0
+      ? ['was discarded by a rewind', "read its file from the run's assets"]
+      : [
+          `has no version at step ${step}; its latest steps are: ${steps}`,
+          'pass one of its steps, or omit the step to get the newest',
+        ]
+  throw new RankzeroError('NO_SUCH_ARTIFACT', printable(`table '${name}' ${why}`), remedy)
+}
+
+function parsed(dir: string, { asset, member }: AssetLog): CsvTable {
   // Comet's tables have the type `asset`, and may be files of the user with any delimiter.
   const delimiter = /\.tsv$/i.test(asset.name) ? '\t' : asset.type === 'table' ? ',' : undefined
-  return typedColumns(parseTable(contentOf(dir, asset), true, delimiter))
+  return parseTable(contentOf(dir, asset, member.unpack().origin.node), true, delimiter)
 }
 
 /** Comet's `log_table` adds no extension to a name without one. */
 const mayBeTable = (name: string): boolean => EXTENSION.test(name) || extname(name) === ''
 
-function logsOf(all: readonly LoggedAsset[], name: string): LoggedAsset[] {
+function logsOf(all: readonly AssetLog[], name: string): AssetLog[] {
   for (const wanted of EXTENSION.test(name) ? [name] : [`${name}.csv`, `${name}.tsv`, name]) {
-    const logs = all.filter((one) => one.name === wanted)
+    const logs = all.filter(({ asset }) => asset.name === wanted)
     if (logs.length > 0) return logs
   }
-  const files = new Set(all.map((one) => one.name).filter((one) => EXTENSION.test(one)))
+  const files = new Set(all.map(({ asset }) => asset.name).filter((one) => EXTENSION.test(one)))
   const likely = nearest(
     name,
     [...files].flatMap((file) => [file.replace(EXTENSION, ''), file]),
@@ -81,33 +115,25 @@ function logsOf(all: readonly LoggedAsset[], name: string): LoggedAsset[] {
   )
 }
 
-/**
- * The last log of each rank, by descending step and then by rank. Within a rank the order of logging decides,
- * because a resume goes back in steps. Between ranks the step decides, because one may be behind.
- */
-function newestByRank(logs: readonly LoggedAsset[]): LoggedAsset[] {
-  const last = new Map(logs.map((one) => [one.rank, one]))
-  return [...last.values()].toSorted((a, b) => (b.step ?? -1) - (a.step ?? -1) || a.rank - b.rank)
-}
+const READ_ITSELF = 'read the file at the path of that asset with a CSV library'
 
-function contentOf(dir: string, asset: LoggedAsset): string {
-  const unreadable = (why: string, remedy: string): RankzeroError =>
-    new RankzeroError('NOT_READABLE', printable(`cannot read table '${asset.name}': ${why}`), remedy)
-  if (asset.sha256 === null) throw unreadable('it is a reference', 'read it from the URI of that asset')
-  const readItself = 'read the file at the path of that asset with a CSV library'
-  if ((asset.size ?? 0) > TABLE_READ_BYTES_MAX) {
-    throw unreadable(`it is larger than ${TABLE_READ_BYTES_MAX / 2 ** 20} MiB`, readItself)
-  }
-  sourceOfRun(dir).media([asset])
+const unreadable = (name: string, why: string, remedy: string): RankzeroError =>
+  new RankzeroError('NOT_READABLE', printable(`cannot read table '${name}': ${why}`), remedy)
+
+function contentOf(dir: string, { name, sha256 }: Asset, host: string): string {
+  if (sha256 === null) throw unreadable(name, 'it is a reference', 'read it from the URI of that asset')
   try {
-    const bytes = readPlain(join(dirname(dir), '.assets', asset.sha256), TABLE_READ_BYTES_MAX)
+    const bytes = readPlain(join(dirname(dir), '.assets', sha256), TABLE_READ_BYTES_MAX)
     return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes)
   } catch (error) {
-    if (error instanceof TypeError) throw unreadable('it is neither UTF-8 nor UTF-16', readItself)
-    if (errnoOf(error) !== 'ENOENT') throw unreadable(messageOf(error), 'check the file and its permissions')
+    if (error instanceof TypeError) throw unreadable(name, 'it is neither UTF-8 nor UTF-16', READ_ITSELF)
+    if (errnoOf(error) !== 'ENOENT') {
+      throw unreadable(name, messageOf(error), 'check the file and its permissions')
+    }
     throw unreadable(
+      name,
       'its file has not arrived, was not copied with the run, or was deleted',
-      printable(`try again if the run is live, or copy .assets/ from ${asset.host}`),
+      printable(`try again if the run is live, or copy .assets/ from ${host}`),
     )
   }
 }

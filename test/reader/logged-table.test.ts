@@ -1,16 +1,21 @@
 /** `RunReader.table()` of both readers, on the files of both writers. */
 import { createHash } from 'node:crypto'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, expect, it, vi } from 'vitest'
+import { afterAll, expect, it, onTestFinished, vi } from 'vitest'
 import { openLedger } from '../../lib/ledger/index.ts'
 import { csvOf } from '../../lib/logger/assets/tabular.ts'
 import { read, type RunReader } from '../../lib/read.ts'
 import { Kind } from '../../lib/record/index.ts'
+import { openToRead } from '../../lib/query/index.ts'
+import { tablesOf } from '../../lib/ui/model/core-media-table.ts'
+import { mediaAnswer, type MediaAnswers } from '../../lib/ui/model/core-media.ts'
+import { RunMedia } from '../../lib/ui/server/run-media.ts'
 import { python } from '../python/kit.ts'
 import { Desk } from '../state/desk.ts'
-import { originOf, Sender } from '../state/sender.ts'
+import { launchOf } from '../state/resume-desk.ts'
+import type { Sender } from '../state/sender.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'rz-table-'))
 mkdirSync(join(dir, '.assets'))
@@ -20,17 +25,25 @@ interface Log {
   content: string | Buffer
   name?: string
   type?: string
-  step?: number
+  step?: number | null
   rank?: number
+  /** A later launch, which has two ranks of the first one's three. */
+  isRestarted?: boolean
 }
 
 let runs = 0
 function runWith(...logs: Log[]): RunReader {
   const run = `20260101-000000.000-${String(runs++).padStart(6, '0')}`
   const desk = new Desk()
-  const senders = [0, 1].map((rank) => new Sender(originOf(`${rank}`.repeat(32), rank, { worldSize: 2 })))
-  for (const sender of senders) desk.join(sender)
-  for (const { content, name = 't.csv', type = 'table', step = 0, rank = 0 } of logs) {
+  const launches = [launchOf(3, desk.now), launchOf(2, desk.now + 60_000)]
+  let senders: Sender[] = []
+  for (const { content, name = 't.csv', type = 'table', step = 0, rank = 0, isRestarted } of logs) {
+    const launch = launches[isRestarted ? 1 : 0]!
+    if (launch !== senders) {
+      for (const sender of senders) desk.end(sender)
+      if (isRestarted) desk.now += 60_000
+      for (const sender of (senders = launch)) desk.join(sender)
+    }
     const sha256 = createHash('sha256').update(content).digest('hex')
     writeFileSync(join(dir, '.assets', sha256), content)
     desk.take(senders[rank]!.say(Kind.asset, { name, type, step, sha256, size: Buffer.byteLength(content) }))
@@ -88,13 +101,53 @@ it('selects a version after a resume, and when a rank is behind', () => {
   expect([...runWith(version('new', 2, 1), version('old', 1)).table('t')]).toEqual([{ a: 'new' }])
 })
 
-it('warns only if ranks logged different tables', () => {
+/** The rows of each table that the dashboard shows at the newest step. */
+async function shownRows(run: RunReader): Promise<string[]> {
+  const [media, ledger] = [new RunMedia(), openToRead(run.dir)]
+  Array.from(media.read(ledger))
+  ledger.close()
+  const notes = { hasMoreRuns: false, omitted: '' }
+  const answer = mediaAnswer(new Map([['run', media.catalog]]), { show: 'section' }, notes)
+  const { tiles } = (answer as MediaAnswers['section']).cards[0]!
+  expect(tiles).toHaveLength(1)
+  const tables = await tablesOf(tiles[0]!.file!, async (one) => readFileSync(join(dir, '.assets', one.sha256)))
+  return tables.map(({ rows }) => rows.join(' '))
+}
+
+/** `1:a/x/y` is rank 1's table with the column `a` and two rows. `|` is a restart. */
+it.each([
+  ['2:a/z 0:a/x/x 1:a/y', ['x x y z']],
+  ['0:a/x 1:a/y 2:a/x', ['x y']],
+  ['0:a/x/y 1:a/y/z', ['x y y z']],
+  ['0:a/old 1:a/y 0:a/x', ['x y']],
+  ['0:a,b/x,1 1:b,a/2,y', ['x,1 y,2']],
+  ['0: 1:a/y 2:b', ['y']],
+  ['0:a/1 1:a/007', ['1 007']],
+  ['0:a/x 1:b/y 2:a/z', ['x z', 'y']],
+  ['0:a/old 1:a/older 2:a/oldest | 1:a/y 0:a/x', ['x y']],
+  ['0:a/old 1:a/older | 1:a/y', ['y']],
+])('joins the tables %s as %s, also in the dashboard', async (history, expected) => {
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
-  const run = runWith(version('x', 1), version('x', 1, 1), version('z', 2, 1), version('y', 2))
-  run.table('t', 1)
-  expect([...run.table('t')]).toEqual([{ a: 'y' }])
-  expect(warn.mock.calls).toEqual([[expect.stringContaining('only the table of rank 0')]])
-  warn.mockRestore()
+  onTestFinished(() => warn.mockRestore())
+  for (const step of [7, null]) {
+    const logs = history.split(' | ').flatMap((launch, at) =>
+      launch.split(' ').map((log) => {
+        const content = log.slice(2).replaceAll('/', '\n')
+        return { content, step, rank: Number(log[0]), isRestarted: at > 0 }
+      }),
+    )
+    const run = runWith(...logs)
+    warn.mockClear()
+    expect([...run.table('t', step)].map((row) => Object.values(row)).join(' ')).toBe(expected[0])
+    const omission = expect.stringContaining('different columns: the result omits the rows of rank 1;')
+    expect(warn.mock.calls).toEqual(expected.length > 1 ? [[omission]] : [])
+    expect(await shownRows(run)).toEqual(expected)
+  }
+})
+
+it('takes the newest table from the latest launch, even if a rank that is gone came further', () => {
+  const run = runWith(version('old', 9, 2), { ...version('new', 3), isRestarted: true })
+  expect([...run.table('t')]).toEqual([{ a: 'new' }])
 })
 
 it('tells an absent table from an unreadable one', () => {

@@ -244,7 +244,8 @@ class RunReader:
     def table(self, name: str, step: Optional[int] = None) -> Table:
         """Returns a logged table. Columns that hold only numbers are converted, and empty cells are None.
 
-        If ranks logged different tables at the step, it returns that of the lowest rank and warns.
+        If ranks logged different tables at the step, it returns the rows of all, in rank order. It omits a
+        table whose columns differ from those of the lowest rank, and warns.
 
         Args:
             name: The name that it was logged with. `.csv` or `.tsv` is optional.

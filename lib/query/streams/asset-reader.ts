@@ -69,13 +69,3 @@ export function assetsByLastLog(ledger: Ledger): LoggedAsset[] {
   }
   return [...assets.values()].map((one) => redactDocument(one))
 }
-
-/** Every log of the wanted assets, oldest first. Equal content is repeated for each rank and step. */
-export function assetLogs(ledger: Ledger, isWanted: (asset: LoggedAsset) => boolean): LoggedAsset[] {
-  const logs: LoggedAsset[] = []
-  for (const one of loggedAssets(ledger)) {
-    if (one === 'idle') break
-    if (one !== 'busy' && isWanted(one)) logs.push(redactDocument(one))
-  }
-  return logs
-}

@@ -18,6 +18,10 @@ export interface MediaFile {
   caption?: string
   /** Of a table that is drawn as a chart. */
   plot?: PlotSpec
+  /** Of a table that several ranks logged: the position of this file's rows. */
+  part?: number
+  /** In an answer: all files of such a table, in that order. The other fields are those of the first. */
+  parts?: MediaFile[]
 }
 
 /** `GET api/media?run=…&run=…&show=…` */
@@ -152,8 +156,16 @@ export class MediaCatalog {
 
   history(name: string, rank: number): MediaFile[] {
     const byStep = groupBy(this.files.get(name) ?? [], ({ step }) => step)
-    return sampled([...byStep.keys()].reverse()).flatMap((step) => ofRank(byStep.get(step) ?? [], rank) ?? [])
+    return sampled([...byStep.keys()].reverse()).flatMap(
+      (step) => ofRank(withJoinedParts(byStep.get(step) ?? []), rank) ?? [],
+    )
   }
+}
+
+/** `files` are of one name and step. */
+function withJoinedParts(files: MediaFile[]): MediaFile[] {
+  const parts = files.toSorted((a, b) => (a.part ?? 0) - (b.part ?? 0))
+  return parts.length > 1 && parts[0]?.part !== undefined ? [{ ...parts[0], parts }] : files
 }
 
 function ofRank(files: readonly MediaFile[], rank: number): MediaFile | undefined {
@@ -221,7 +233,7 @@ function sectionAnswer(catalogs: Catalogs, asked: MediaAsked): MediaAnswers['sec
     kind: kinds.get(name)!,
     tiles: [...catalogs].flatMap(([run, catalog]) => {
       if (!catalog.files.has(name)) return []
-      const files = catalog.at(name, step)
+      const files = withJoinedParts(catalog.at(name, step))
       return (files.length > 0 ? files : [null]).map((file) => ({ run, file }))
     }),
   }))

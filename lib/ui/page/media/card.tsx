@@ -12,9 +12,11 @@ import { DownloadLink, Picture } from './picture.tsx'
 import { SharedPlot } from './shared-plot.tsx'
 import { LoggedTable } from './table.tsx'
 
-function originOf(run: string, { step, rank, ranks }: MediaFile, labels: StepLabels): string[] {
+function originOf(run: string, file: MediaFile, labels: StepLabels): string[] {
+  const { step, rank, ranks } = file
   const parts = step === NO_STEP ? [] : [labels.text({ run, step })]
-  if (ranks > 1) parts.push(`same on ${count(ranks)} ranks`)
+  if (file.parts) parts.push(`${count(file.parts.reduce((sum, one) => sum + one.ranks, 0))} ranks`)
+  else if (ranks > 1) parts.push(`same on ${count(ranks)} ranks`)
   else if (rank > 0 || (runs.value.get(run)?.ranks ?? 1) > 1) parts.push(`rank ${rank}`)
   return parts
 }

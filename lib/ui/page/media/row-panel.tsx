@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { ROW_STEPS_SHOWN, TABLE_BYTES_MAX, TABLE_COLUMNS_SHOWN, TABLE_ROWS_SHOWN } from '../../limits.ts'
-import { keyColumnOf, tableOf, type MediaTable } from '../../model/core-media-table.ts'
+import { bytesOf, keyColumnOf, tablesOf, type MediaTable, type RanksTable } from '../../model/core-media-table.ts'
 import { NO_STEP, stemOf, type MediaFile } from '../../model/core-media.ts'
 import { wholeLabelOfRun } from '../run-name.tsx'
 import { SidePanel, useLoaded } from '../side-panel.tsx'
@@ -10,11 +10,12 @@ import { useStepLabels } from '../step/labels.tsx'
 import { client } from '../store.ts'
 import { count } from '../words.ts'
 
-export type OpenTable = MediaTable & { run: string; file: MediaFile }
+export type OpenTable = RanksTable & { run: string; file: MediaFile }
 
-export async function loadTable(run: string, file: MediaFile): Promise<OpenTable> {
-  const bytes = await client.assetBytes(run, file.sha256, TABLE_BYTES_MAX)
-  return { run, file, ...tableOf(bytes, file.size <= TABLE_BYTES_MAX) }
+/** One table, unless its ranks logged different columns. */
+export async function loadTables(run: string, file: MediaFile): Promise<OpenTable[]> {
+  const tables = await tablesOf(file, ({ sha256 }, bytesMax) => client.assetBytes(run, sha256, bytesMax))
+  return tables.map((table) => ({ run, file, ...table }))
 }
 
 export function RowPanel({ table, row }: { table: OpenTable; row: readonly string[] }): JSX.Element {
@@ -90,11 +91,13 @@ function OtherStep(props: {
   const { run, file, title, same } = props
   // Only the matching rows are kept, since each table can have megabytes.
   const { value: found, note } = useLoaded(same, async () => {
-    const { head, isNumeric, rows } = await loadTable(run, file)
-    const column = head.indexOf(same.name)
-    return { head, isNumeric, rows: rows.filter((row) => column >= 0 && (row[column] ?? '') === same.text) }
+    return (await loadTables(run, file)).flatMap(({ head, isNumeric, rows }) => {
+      const column = head.indexOf(same.name)
+      const matching = rows.filter((row) => column >= 0 && (row[column] ?? '') === same.text)
+      return matching.map((row) => ({ table: { head, isNumeric }, row }))
+    })
   })
-  const rows = found?.rows ?? []
+  const rows = found ?? []
   const [isWhole, setWhole] = useState(false)
   return (
     <div class={isWhole ? 'row-step' : 'row-step brief'}>
@@ -105,13 +108,12 @@ function OtherStep(props: {
         </button>
       )}
       {note}
-      {found &&
-        rows
-          .slice(0, TABLE_ROWS_SHOWN)
-          .map((row, at) => <Cells key={at} table={found} row={row} skip={same.name} />)}
+      {rows.slice(0, TABLE_ROWS_SHOWN).map(({ table, row }, at) => (
+        <Cells key={at} table={table} row={row} skip={same.name} />
+      ))}
       {found && rows.length === 0 && (
         <p class="dim">
-          No such row{file.size > TABLE_BYTES_MAX && ' in the part of the file that was read'}.
+          No such row{bytesOf(file) > TABLE_BYTES_MAX && ' in the part of the file that was read'}.
         </p>
       )}
       {rows.length > TABLE_ROWS_SHOWN && <small>{count(rows.length - TABLE_ROWS_SHOWN)} more rows</small>}

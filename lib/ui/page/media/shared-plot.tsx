@@ -15,7 +15,7 @@ import { labelOfRun, nameOfRun, wholeLabelOfRun } from '../run-name.tsx'
 import { useStepLabels } from '../step/labels.tsx'
 import { count } from '../words.ts'
 import { PlotLegend, Points } from './plot.tsx'
-import { loadTable } from './row-panel.tsx'
+import { loadTables } from './row-panel.tsx'
 
 type Tile = MediaCard['tiles'][number]
 type Curves = Extract<Plotted, { series: unknown }> & { spec: PlotSpec }
@@ -30,7 +30,8 @@ const chosenSeries = preference<Record<string, string | undefined>>('plotSeries'
 async function loadCurves({ run, file }: Tile): Promise<Curves | string> {
   if (file?.plot === undefined) return 'it has no plot up to this step'
   if (file.size > TABLE_BYTES_MAX) return 'its table is too large'
-  const data = plotted(file.plot, await loadTable(run, file))
+  const [table] = await loadTables(run, file)
+  const data = table === undefined ? 'it has no table' : plotted(file.plot, table)
   if (typeof data === 'string') return data
   return 'series' in data ? { ...data, spec: file.plot } : 'it is not a line plot'
 }

@@ -1,8 +1,12 @@
 /** A logged table, with paging, sorting, search and image cells. */
 import type { JSX, RefObject } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { ranksText } from '../../../record/rank-text.ts'
+import { groupBy } from '../../../state/group-by.ts'
 import {
+  bytesOf,
   hasProse,
+  partsOf,
   roundedCell,
   rowsWith,
   sortedRows,
@@ -19,7 +23,7 @@ import { count, size } from '../words.ts'
 import { Pager } from './pager.tsx'
 import { DownloadLink, Picture } from './picture.tsx'
 import { TablePlot } from './plot.tsx'
-import { loadTable, RowPanel } from './row-panel.tsx'
+import { loadTables, RowPanel, type OpenTable } from './row-panel.tsx'
 
 interface Props {
   run: string
@@ -29,18 +33,17 @@ interface Props {
 /** A cell that may name a logged image: a short path or file name. */
 const IMAGE_NAME = /^(?=.{3,255}$)(.*\/|.*\.[a-z]{3,4}$)/i
 
+const contentOf = (file: MediaFile): string => String(partsOf(file).map(({ sha256 }) => sha256))
+
 /** Reads the file once `box` is in sight. A string is an error message. */
-function useTable(
-  { run, file }: Props,
-  box: RefObject<HTMLElement | null>,
-): (Props & MediaTable) | string | null {
-  const [table, setTable] = useState<(Props & MediaTable) | string | null>(null)
+function useTables({ run, file }: Props, box: RefObject<HTMLElement | null>): OpenTable[] | string | null {
+  const [table, setTable] = useState<OpenTable[] | string | null>(null)
   useEffect(() => {
     let isCurrent = true
     const sight = new IntersectionObserver((entries) => {
       if (!entries.some(({ isIntersecting }) => isIntersecting)) return
       sight.disconnect()
-      void loadTable(run, file)
+      void loadTables(run, file)
         .catch((error: Error) => error.message)
         .then((result) => isCurrent && setTable(result))
     }, SIGHT)
@@ -49,44 +52,77 @@ function useTable(
       isCurrent = false
       sight.disconnect()
     }
-  }, [run, file.sha256, file.step])
+  }, [run, contentOf(file), file.step])
   return table
 }
 
-function useCellImages({ run, file }: Props, rows: readonly string[][]): ReadonlyMap<string, MediaFile> {
-  const [images, setImages] = useState(new Map<string, MediaFile>())
-  const cells = new Set(rows.flatMap((row) => row.slice(0, TABLE_COLUMNS_SHOWN)))
-  const names = [...cells].filter((cell) => IMAGE_NAME.test(cell))
+type Images = ReadonlyMap<string, MediaFile>
+
+/** By rank, since ranks give the images of their own rows the same names. */
+function useCellImages({ run, file, ranks }: OpenTable, rows: string[][]): ReadonlyMap<number, Images> {
+  const [images, setImages] = useState(new Map<number, Images>())
+  const wanted = [...groupBy(rows, (row) => ranks.get(row) ?? file.rank)].map(([rank, own]) => {
+    const cells = new Set(own.flatMap((row) => row.slice(0, TABLE_COLUMNS_SHOWN)))
+    return { rank, names: [...cells].filter((cell) => IMAGE_NAME.test(cell)) }
+  })
   useEffect(() => {
     let isCurrent = true
     const step = file.step === NO_STEP ? null : file.step
-    const ask = (cell: string[]) => client.media([run], { show: 'cells', cell, step, rank: file.rank })
-    void Promise.all(shortLists(names).map(ask))
+    const ofRanks = wanted.map(async ({ rank, names }): Promise<[number, Images]> => {
+      const ask = (cell: string[]) => client.media([run], { show: 'cells', cell, step, rank })
+      const answers = await Promise.all(shortLists(names).map(ask))
+      return [rank, new Map(answers.flatMap((answer) => answer.images))]
+    })
+    void Promise.all(ofRanks)
       // The cells then show the images' names.
       .catch(() => [])
-      .then((answers) => isCurrent && setImages(new Map(answers.flatMap((answer) => answer.images))))
+      .then((found) => isCurrent && setImages(new Map(found)))
     return () => {
       isCurrent = false
     }
-  }, [run, file.step, file.rank, names.join('\n')])
+  }, [run, file.step, JSON.stringify(wanted)])
   return images
 }
 
 export function LoggedTable({ run, file }: Props): JSX.Element {
   const box = useRef<HTMLDivElement>(null)
-  const table = useTable({ run, file }, box)
-  const isLoaded = table !== null && typeof table !== 'string'
-  const isBusy = isLoaded ? table.file.sha256 !== file.sha256 : table === null
+  const tables = useTables({ run, file }, box)
+  const isLoaded = Array.isArray(tables)
+  const isBusy = isLoaded ? tables.some((one) => contentOf(one.file) !== contentOf(file)) : tables === null
   return (
     <div ref={box} class="logged-table" aria-busy={isBusy}>
       {isLoaded ? (
-        <TablePlot table={table}>
-          <Rows table={table} />
-        </TablePlot>
+        tables.map((table, at) => (
+          <TablePlot key={at} table={table}>
+            {tables.length > 1 && (
+              <p class="dim">The ranks logged different columns. These rows are from {originOf(table)}.</p>
+            )}
+            <Rows table={table} />
+          </TablePlot>
+        ))
       ) : (
-        <p class="media-absent">{table === null ? 'Loading…' : `Cannot read the table: ${table}`}</p>
+        <p class="media-absent">{tables === null ? 'Loading…' : `Cannot read the table: ${tables}`}</p>
       )}
     </div>
+  )
+}
+
+const originOf = ({ files }: OpenTable): string =>
+  ranksText([...new Set(files.map(({ rank }) => rank))].toSorted((a, b) => a - b))
+
+/** Each rank's file stays as it was logged. */
+function Downloads({ table: { run, file, files } }: { table: OpenTable }): JSX.Element {
+  const all = bytesOf(file) > TABLE_BYTES_MAX ? partsOf(file) : files
+  if (all.length === 1) return <DownloadLink run={run} file={all[0] ?? file} />
+  return (
+    <details class="table-files">
+      <summary>{count(all.length)} files</summary>
+      {all.map((one) => (
+        <div key={one.sha256}>
+          rank {one.rank} <DownloadLink run={run} file={one} />
+        </div>
+      ))}
+    </details>
   )
 }
 
@@ -121,13 +157,13 @@ const clipped = (text: string): string =>
 
 function sizeText({ rows, head, file }: Props & MediaTable): string {
   const text = `${count(rows.length)} ${rows.length === 1 ? 'row' : 'rows'}`
-  const cut = `First ${text} of a ${size(file.size)} file; only these are sorted`
+  const cut = `First ${text} of a ${size(bytesOf(file))} ${file.parts ? 'table' : 'file'}; only these are sorted`
   const columns = ` · first ${TABLE_COLUMNS_SHOWN} of ${count(head.length)} columns`
-  return (file.size > TABLE_BYTES_MAX ? cut : text) + (head.length > TABLE_COLUMNS_SHOWN ? columns : '')
+  return (bytesOf(file) > TABLE_BYTES_MAX ? cut : text) + (head.length > TABLE_COLUMNS_SHOWN ? columns : '')
 }
 
-function Rows({ table }: { table: Props & MediaTable }): JSX.Element {
-  const { run, file } = table
+function Rows({ table }: { table: OpenTable }): JSX.Element {
+  const { file, ranks } = table
   const [order, setOrder] = useState<TableOrder | null>(null)
   const [wanted, setPage] = useState(0)
   const [search, setSearch] = useState('')
@@ -155,7 +191,7 @@ function Rows({ table }: { table: Props & MediaTable }): JSX.Element {
           {sorted !== all && `${count(sorted.length)} of `}
           {sizeText(table)}
         </span>
-        <DownloadLink run={run} file={file} />
+        <Downloads table={table} />
         <Pager of={file.name} page={page} pages={pages} turn={setPage} />
       </div>
       <div class="scroller" tabIndex={0} role="region" aria-label={`Rows of ${file.name}`}>
@@ -165,7 +201,7 @@ function Rows({ table }: { table: Props & MediaTable }): JSX.Element {
           </thead>
           <tbody>
             {rows.map((row, place) => (
-              <Row key={place} table={table} row={row} images={images} />
+              <Row key={place} table={table} row={row} images={images.get(ranks.get(row) ?? file.rank)} />
             ))}
           </tbody>
         </table>
@@ -175,9 +211,9 @@ function Rows({ table }: { table: Props & MediaTable }): JSX.Element {
 }
 
 interface RowProps {
-  table: Props & MediaTable
+  table: OpenTable
   row: readonly string[]
-  images: ReadonlyMap<string, MediaFile>
+  images: Images | undefined
 }
 
 function Row({ table, row, images }: RowProps): JSX.Element {
@@ -188,7 +224,7 @@ function Row({ table, row, images }: RowProps): JSX.Element {
     openPanel(<RowPanel key={row} table={table} row={row} />)
   }
   const cellOf = (text: string, column: number): JSX.Element => {
-    const image = images.get(text)
+    const image = images?.get(text)
     const shown = roundedCell(table, column, text)
     if (image === undefined)
       return (
