@@ -27,6 +27,9 @@ describe('the records of a job', () => {
     ['weights restored after 101 steps', 'ddp-nan-restore101', [[[1], 20, true]]],
     ['diverged DDP', 'ddp-nan', [[[1], 20, true]]],
     ['diverged DDP with a new optimizer in each epoch', 'ddp-nan-epochs', [[[1], 20, true]]],
+    ['a parameter with both infinities', 'edges', []],
+    ['a diverged model that is freed', 'ddp-nan-freed', [[[1], 20, false]]],
+    ['a diverged model that is kept while another trains', 'ddp-nan-replaced', [[[1], 20, false]]],
     ['diverged FSDP2', 'fsdp2-nan', [[[1], 20, true]]],
     ['diverged FSDP1', 'fsdp1-nan', [[[1], 20, true]]],
     [

@@ -4,6 +4,7 @@ A name is a way of training and any number of options, joined by "-". Faults beg
 """
 
 import copy
+import gc
 import math
 import os
 import sys
@@ -25,6 +26,9 @@ RESTORES = {"restore5": 24, "restore100": 119, "restore101": 120}
 def build(job):
     torch.manual_seed(0)
     net = nn.Sequential(nn.Linear(4, 8), nn.ReLU(), nn.Linear(8, 2))
+    if "edges" in job:
+        net.edges = nn.Parameter(torch.tensor([-math.inf, 0, 1, math.inf]))
+        return net
     if "fsdp1" in job:
         return FullyShardedDataParallel(net, device_id=torch.device("cpu"))
     return fully_shard(net) if "fsdp2" in job else DistributedDataParallel(net)
@@ -62,6 +66,7 @@ def train(job, rank, steps):
     assert "fp16" not in job or scaler.get_scale() <= 2.0**20
     if run is not None:
         run.end()
+    return model
 
 
 def run_rank(name, rank, steps):
@@ -69,15 +74,22 @@ def run_rank(name, rank, steps):
     if len(sys.argv) > 3:
         os.environ["RANKZERO_ROLE"] = name
     dist.init_process_group("gloo", init_method=f"file://{os.getcwd()}/{name}", rank=rank, world_size=WORLD)
-    train(set(name.split("-")), rank, steps)
+    job = set(name.split("-"))
+    models = [train(job, rank, steps)]
+    if "freed" in job:
+        models.clear()
+        gc.collect()
+    if "replaced" in job:
+        models.append(train({"ddp"}, rank, 3))
     dist.barrier()
+    return models
 
 
 def fork_rank(name, rank):
     pid = os.fork()
     if pid == 0:
         try:
-            run_rank(name, rank, int(sys.argv[1]))
+            _models = run_rank(name, rank, int(sys.argv[1]))  # Freeing them would discard them.
         except BaseException:
             traceback.print_exc()
             os._exit(1)

@@ -51,7 +51,11 @@ export class NanAbort {
         continue
       }
       const draft = living.some(({ latest }) => latest.has('diverged')) ? divergenceOf(launch) : null
-      if (draft === null) continue
+      if (draft === null) {
+        // The script may have discarded the model. A later divergence needs new stacks.
+        this.#pending.delete(launch.id)
+        continue
+      }
       const pending = this.#pending.get(launch.id) ?? { since: now, askedAt: -Infinity, busy: [] }
       this.#pending.set(launch.id, pending)
       if (!final && mayAbort(pending, living, now, stacks)) {

@@ -4,14 +4,15 @@ For each optimizer, it watches one small parameter near the input, whose gradien
 forward and backward pass. Nothing is reported until the parameter itself is damaged: GradScaler and other
 loss scalers overflow by design, and skip the update.
 
-A `nonfinite` record reports the first damage. A script may restore its weights, so the check goes on until
-the parameter stays NaN, which a `diverged` record reports. Only the aggregator knows if that ends the job.
+A `nonfinite` record reports the first damage. A script may restore its weights, so a `diverged` record
+reports that the parameter has stayed NaN. Another one, without a step, withdraws it if the script discards
+that model. Only the aggregator knows if a divergence ends the job.
 """
 
 from functools import partial
 from math import isfinite, isnan
 from typing import Any, Dict, List, NamedTuple, Optional
-from weakref import WeakKeyDictionary, WeakSet
+from weakref import WeakKeyDictionary, WeakSet, finalize
 
 from . import format
 from .limits import DIVERGED_STEPS, WATCHED_OPTIMIZERS_MAX, WATCHED_VALUES_MAX
@@ -25,6 +26,7 @@ from .tensors import (
     is_capturing,
     is_plain,
     load_kernels,
+    nan_test,
     trainable,
 )
 
@@ -37,6 +39,11 @@ class _Damage:
     nan_steps = 0
     """Those at the end that have left a NaN. A model can keep training with an infinite bias."""
     last_step: Optional[int] = None
+    last_reading = 0
+    """The number of readings of all parameters, up to its latest one."""
+    longest_gap = 0
+    """The most readings of other parameters between two of its own, as when a GAN's models take turns."""
+    is_freed = False
 
 
 class _Gradient:
@@ -76,7 +83,10 @@ class NonfiniteCheck:
         self._fsdp_groups: WeakSet[Any] = WeakSet()
         self.local_sum: Any = None
         """The sum of the local gradients of the step that has just ended, as `Readings` takes it, or None."""
-        self._is_done = self._was_damaged = self._was_freed = False
+        self._was_damaged = self._was_freed = False
+        self._reading_count = 0
+        self._diverged: Dict[_Damage, Dict[str, Any]] = {}
+        """The onset for each parameter that has stayed NaN and is still in use, oldest first."""
         self._lag = 0
         """With several optimizers, a step is known to be finite only when the next one ends."""
         probe.on("model", self._on_model)
@@ -139,11 +149,14 @@ class NonfiniteCheck:
             self._hooks.add(
                 source, self._probe.guarded("nonfinite", partial(self._add_gradient, gradient)), gradient
             )
+            if self._hooks.state_of(source) is gradient:
+                on_freed = self._probe.guarded("nonfinite", partial(self._on_freed, gradient.damage))
+                finalize(gradient, on_freed).atexit = False
         return gradient
 
     def _add_gradient(self, state: _Gradient, gradient: Any) -> None:
         torch, off = self._torch, self._probe.disabled
-        if self._is_done or "values" in off or "nonfinite" in off:
+        if "values" in off or "nonfinite" in off:
             return
         if is_plain(torch, gradient) and not is_capturing(torch, gradient):
             total = gradient.detach().sum(dtype=torch.float32)
@@ -164,12 +177,12 @@ class NonfiniteCheck:
     def _check(self, watch: _Watch, step: int) -> Any:
         total, watch.gradient.total = watch.gradient.total, None
         values = _local(watch.parameter).detach()
-        if self._is_done or is_capturing(self._torch, values):
+        if is_capturing(self._torch, values):
             return None
         if values.numel() > WATCHED_VALUES_MAX:
             values = values[(0,) * (values.dim() - 1)][:WATCHED_VALUES_MAX]
         total = begin_reading(total)
-        scalars = (total, values.sum(dtype=self._torch.float32) if has_memory(values) else None)
+        scalars = (total, nan_test(self._torch, values) if has_memory(values) else None)
         if scalars[1] is None and not self._was_freed:
             self._was_freed = True
             self._probe.emit("freed")
@@ -178,8 +191,10 @@ class NonfiniteCheck:
 
     def _judge(self, verdict: _Verdict, damage: _Damage, step: int, numbers: Numbers) -> None:
         gradient, parameter = numbers
-        if self._is_done:
-            return
+        self._reading_count += 1
+        if damage.last_reading:
+            damage.longest_gap = max(damage.longest_gap, self._reading_count - damage.last_reading - 1)
+        damage.last_reading = self._reading_count
         if gradient is not None and isfinite(gradient):
             verdict.finite_step, verdict.since = step, None
             if not self._was_damaged:
@@ -188,6 +203,8 @@ class NonfiniteCheck:
             verdict.since = step
         if parameter is None:
             return
+        if self._diverged and not isnan(parameter):
+            self._withdraw_idle()
         if isfinite(parameter):
             verdict.was_finite, damage.onset = True, None
         # A parameter may hold infinities from the start, as a mask.
@@ -211,9 +228,26 @@ class NonfiniteCheck:
         damage.nan_steps = damage.nan_steps + (step != damage.last_step) if is_nan else 0
         damage.last_step = step
         # The first of these steps began with an intact parameter.
-        if damage.nan_steps > DIVERGED_STEPS:
-            self._is_done = True
-            self._probe.emit("diverged", **damage.onset)
+        if damage.nan_steps > DIVERGED_STEPS and not damage.is_freed and damage not in self._diverged:
+            self._diverged[damage] = damage.onset
+            if len(self._diverged) == 1:
+                self._probe.emit("diverged", **damage.onset)
+
+    def _withdraw_idle(self) -> None:
+        """A model is discarded once an intact one has taken its turns. Its next step reports it again."""
+        for damage in list(self._diverged):
+            if self._reading_count - damage.last_reading > 2 * damage.longest_gap:
+                self._withdraw(damage)
+
+    def _on_freed(self, damage: _Damage) -> None:
+        """Runs in any thread, when the parameter's hook and its optimizers are gone."""
+        damage.is_freed = True
+        self._withdraw(damage)
+
+    def _withdraw(self, damage: _Damage) -> None:
+        if self._diverged.pop(damage, None) is not None:
+            remaining = list(self._diverged.values())
+            self._probe.emit("diverged", **(remaining[0] if remaining else {"step": None}))
 
 
 def _local(parameter: Any) -> Any:

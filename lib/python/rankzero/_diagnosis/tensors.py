@@ -2,6 +2,7 @@
 
 from collections import deque
 from functools import lru_cache
+from math import isnan
 from typing import Any, Callable, Deque, List, Optional, Sequence, Tuple
 
 from .._base.device import Arriving, copy_of
@@ -69,6 +70,22 @@ def is_capturing(torch: Any, tensor: Any) -> bool:
     return bool(tensor.is_cuda and torch.cuda.is_current_stream_capturing())
 
 
+def nan_test(torch: Any, values: Any) -> Any:
+    """A scalar that is NaN only if one of the values is, and infinite if one is infinite."""
+    if values.is_cpu:
+        total = values.sum(dtype=torch.float32)
+        # Infinities of both signs also sum to NaN. The sum is several times as fast as the norm.
+        if not isnan(total.item()):
+            return total
+    return _sum_of_magnitudes(torch, values)
+
+
+def _sum_of_magnitudes(torch: Any, values: Any) -> Any:
+    """One reduction. `abs()` would allocate, and its kernel depends on the tensor's alignment."""
+    is_supported = values.dtype in (torch.bfloat16, torch.float16)
+    return torch.linalg.vector_norm(values if is_supported else values.float(), 1, dtype=torch.float32)
+
+
 def sample(torch: Any, tensor: Any) -> Any:
     """A view of evenly spaced values, or None if the tensor is empty, is freed or has gaps in memory."""
     size = tensor.numel()
@@ -106,6 +123,6 @@ def load_kernels(torch: Any, device: Any) -> None:
         tensors = [torch.zeros(size, dtype=dtype, device=device) for size in (4, 4 * CHECKSUM_VALUES)]
         total = tensors[0].sum(dtype=torch.float32)
         sums = [total + total, *(checksum(torch, each) for each in (tensors, tensors[:1], tensors[:1] * 2))]
-        for each in (*sums, tensors[0][0]):
+        for each in (*sums, _sum_of_magnitudes(torch, tensors[0]), tensors[0][0]):
             each.double()
             torch.stack([each, each])  # For log().
