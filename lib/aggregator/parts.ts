@@ -12,6 +12,7 @@ import type { RunStatus } from '../record/run-status.ts'
 import type { Batch } from '../wire/index.ts'
 import { Announcer } from './status/announcer.ts'
 import { Answers } from './artifacts/answers.ts'
+import { cometWriters } from './comet-writers.ts'
 import { Diagnosis, withoutDiagnosis } from './status/diagnosis.ts'
 import { displacedDirectory } from './storage/displaced.ts'
 import { Forking } from './storage/forking.ts'
@@ -82,6 +83,7 @@ export class Parts {
       overruledMetadata(state, context.session),
       refusedKey(run, context.session),
       redactions(),
+      cometWriters(context),
       summarizer(context),
       this.versions,
       this.answers,

@@ -1,5 +1,5 @@
 /** Creates the parts of a state that only runs of the Comet drop-in have, and feeds them. Pure. */
-import type { Fields } from '../record/comet-labels.ts'
+import { fieldsOf, type Fields } from '../record/comet-labels.ts'
 import { CometView } from './metadata/comet-view.ts'
 import type { Metrics } from './metrics.ts'
 import type { Member } from './model.ts'
@@ -13,17 +13,26 @@ const hasEarlierValues = ({ shapes }: Metrics, { launch, rank }: Member): boolea
     [...launches.keys()].some((one) => one !== launch && one.role === rank?.role.name),
   )
 
+/** Of a `params` record: whether the object at a path adds to the earlier one. Null: all replace theirs. */
+export function sectionsOf({ comet }: Fields): ((path: string) => boolean) | null {
+  const { isAdded, whole } = fieldsOf(comet)
+  if (isAdded !== true) return null
+  const paths = new Set(Array.isArray(whole) ? whole : [])
+  return (path) => !paths.has(path)
+}
+
 /** A run whose values have reached Comet under their local names keeps those, so that no curve splits. */
 export function takeCometFacts(
   state: { comet?: CometView | null; timeline: Timeline },
   { merge, metrics }: { merge: Merge; metrics: Metrics },
   member: Member,
   body: Fields,
+  at: number,
 ): void {
   if ('cometParams' in body && state.comet === undefined) {
     state.comet = hasEarlierValues(metrics, member) ? null : new CometView()
   }
-  state.comet?.takeFacts(member, body)
+  state.comet?.takeFacts(member, body, at)
   if (epochOf(body) === undefined && !('cometLabel' in body)) return
   merge.passes ??= new PassRows(state.timeline, metrics.merges)
   if (state.comet) merge.passes.useLabels()

@@ -32,7 +32,7 @@ import { Metrics } from './metrics.ts'
 import { isOver, type Family, type Member } from './model.ts'
 import { applySkip, noteLast, noteStored } from './membership/last-record.ts'
 import { Params } from './metadata/params.ts'
-import { takeCometFacts } from './comet-facts.ts'
+import { sectionsOf, takeCometFacts } from './comet-facts.ts'
 import { jsonOf, sumOf } from './payload.ts'
 import { Present } from './membership/present.ts'
 import { PoolRanks, roleOf } from './membership/roles.ts'
@@ -166,6 +166,7 @@ export class State {
         return
       case 'overwrites': this.overwrites = body; return
       case 'row-reports': return this.reported(body)
+      case 'comet-writer': return this.comet?.chooseWriter(this.roster, body)
       case 'fork': this.fork = body; return
       case 'aside': this.aside.push(body); return
       case 'gap': this.gaps.push(body); return
@@ -509,10 +510,10 @@ export class State {
         const { role: { name: role }, rank } = member.seat
         this.alerts.take(body, { role, rank, calledAt: time + member.clock.offset, at: this.at })
         this.reported(takeStepFacts(this.catalogue, member, seq, body))
-        takeCometFacts(this, { merge: this.merge, metrics: this.catalogue }, member, body)
+        takeCometFacts(this, { merge: this.merge, metrics: this.catalogue }, member, body, this.at)
       }
       if (kind === Kind.params) this.comet?.takeParams(member, body)
-      if (kind === Kind.params) this.collapsed.set(member, body.params)
+      if (kind === Kind.params) this.collapsed.set(member, body.params, sectionsOf(body))
       else if (kind === Kind.lost) details.lostInBand += sumOf(body.points)
       else if (kind === Kind.refused) details.refused += sumOf(body.values)
       else if (kind === Kind.event) this.events.push({ instance: member.instance, seq, time, event: body })

@@ -86,6 +86,8 @@ export interface Notes {
   overwrites: { revision: string; found?: Overwritten }
   /** What a check of the rows has found (aggregator/status/row-checks.ts). */
   'row-reports': RowReport[]
+  /** Whether Comet gets this instance's records that are marked `isCandidate`, also its earlier ones. */
+  'comet-writer': { instance: InstanceId; isWriter: boolean }
   /** The run is a fork. The last such note holds. */
   fork: ForkBody
   /** First in a ledger: the one before could not be read, and is now `file`. */

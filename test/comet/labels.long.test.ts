@@ -81,6 +81,32 @@ it('completes an uploaded archive in each context, and sends nothing twice', asy
   expect(server.desk.experiments()[0]?.assets).toMatchObject([{ type: 'source_code', uploads: 1 }])
 })
 
+it.each([
+  [[2], 2],
+  [[1, 2], 1],
+  [[0, 1, 2], 0],
+])('with an experiment on ranks %j, sends the series of rank %i once', async (ranks, lowest) => {
+  const [place, server] = [newPlace(), await newServer()]
+  // The lowest rank begins when the others have ended their experiments.
+  const script = `import comet_ml, os, time
+rank, ranks = int(os.environ["RANK"]), ${JSON.stringify(ranks)}
+if rank in ranks:
+    while not all(os.path.exists("ended-%d" % one) for one in ranks if one > rank): time.sleep(0.05)
+    experiment = comet_ml.Experiment()
+    experiment.set_step(10 + rank)
+    experiment.log_current_epoch(rank)
+    experiment.end()
+    open("ended-%d" % rank, "w").close()`
+  writeFileSync(join(place.root, 'stages.py'), script)
+  const command = [place.python, join(place.root, 'stages.py')]
+  await place.supervised([...TAKE, '--nproc', '3'], command, sendingTo(server))
+  expect(pointsAt(server).filter((point) => point.startsWith('curr_epoch'))).toEqual([
+    `curr_epoch null null null ${lowest.toPrecision(5)}`,
+  ])
+  expect(server.desk.experiments()[0]?.assets).toMatchObject([{ type: 'source_code', uploads: 1 }])
+  expect(place.audit()).toMatchObject({ balanced: true, complete: true })
+})
+
 it('says that the experiment was disabled, and does not blame PYTHONPATH', async () => {
   const place = newPlace()
   const script = 'import comet_ml; comet_ml.Experiment(disabled=True).log_metric("a", 1)'

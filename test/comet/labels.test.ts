@@ -149,7 +149,7 @@ describe('the source for the Code tab', () => {
   ])('omits %s, and warns', (source) => {
     const desk = play('open')
     const { cometCode } = redactDocument({ cometCode: { name: '/train.py', source } })
-    desk.state.comet?.takeFacts(desk.state.roster.list[0]!, { cometCode })
+    desk.state.comet?.takeFacts(desk.state.roster.list[0]!, { cometCode }, desk.now)
     expect(cometCode.source).toBeNull()
     expect(codeWarning(desk.state.comet ?? null)).toContain('the Code tab lacks /train.py')
   })

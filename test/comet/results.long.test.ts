@@ -151,7 +151,6 @@ def train(backward, **options):
     for step in range(21):
         backward(weight * (100 + step))
         optimizer.step()
-    assert e.curr_step is None
     e.log_metric("own", 1)
 train(lambda loss: loss.backward())
 train(lambda loss: torch.amp.GradScaler("cpu").scale(loss).backward())

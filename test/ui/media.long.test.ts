@@ -30,6 +30,9 @@ for step in range(0, 30, 10):
     run.log({"loss": [3, 1, 2][step // 10]}, step=step)
     run.image("val/mask", [[0, 255, 0][: 1 + step // 10]] * (1 + run.rank), step=step, caption="at %d" % step)
     if step != 10: run.image("val/input", [[9] * (5 + step // 10)], step=step)
+run.image("shards/all/0/1", [[0] * (2 + run.rank)], step=20)
+run.table("shards/all", [{"sample": run.rank, "input": "shards/all/0/1"}], step=20)
+run.table("shards/odd", [{"of%d" % run.rank: "x"}], step=20)
 if run.rank == 0:
     run.audio("beep", [math.sin(i / 4) for i in range(4000)], rate=8000)
     rows = [{"file": "b", "why": 'a,"b"', "loss": i * i - 4.5, "input": ""} for i in range(1, 25)]
@@ -129,6 +132,20 @@ it('a sound plays, from any place in it', async () => {
     return [audio.duration, audio.currentTime]
   })
   expect(heard).toEqual([0.5, 0.5])
+})
+
+it("a table has the rows of all ranks, each with its rank's image, unless the columns differ", async () => {
+  await card('shards/all').scrollIntoViewIfNeeded()
+  await expect.poll(() => textsOf('shards/all', 'td:first-child')).toEqual(['0', '1'])
+  await expect.poll(() => widthsOf('shards/all')).toEqual([2, 3])
+  expect(await textsOf('shards/all', 'small')).toEqual(['step 20 · 2 ranks'])
+  await card('shards/odd').scrollIntoViewIfNeeded()
+  await expect.poll(() => textsOf('shards/odd', 'th')).toEqual(['of0', 'of1'])
+  expect(await textsOf('shards/odd', 'p.dim')).toEqual(
+    [0, 1].map((rank) => `The ranks logged different columns. These rows are from rank ${rank}.`),
+  )
+  await card('shards/all').locator('summary').click() //SHOT
+  await region('shards').screenshot({ path: '/tmp/tables-shot.png' }) //SHOT
 })
 
 it('a table has a row count, image cells, pages and numeric sorting, and text stays text', async () => {

@@ -3,12 +3,13 @@
 import os
 import sys
 from types import SimpleNamespace
-from unittest import mock
+from unittest import mock, skipUnless
 
 from rankzero import comet
 from rankzero._base.device import Arriving
 from rankzero._base.format import Kind
 from rankzero._compat.comet import source_code
+from rankzero._compat.comet.election import Election
 
 from .drop_ins import CometTest
 
@@ -79,10 +80,10 @@ class LabelTest(CometTest):
         self.assertEqual(params(journal), {"curr_step": 99, "curr_epoch": 24.75})
         self.assertLess(len(facts(journal, "cometParams")), 5)
 
-    def test_only_rank_0_of_a_run_with_the_backend_writes_points_code_and_graph(self):
+    def test_only_a_run_with_the_backend_writes_points_code_and_graph(self):
         self.use(mock.patch.object(source_code, "_paths", return_value=[__file__]))
         for env, is_written in [
-            ({"RANK": "1", "WORLD_SIZE": "2", "LOCAL_RANK": "1"}, False),
+            ({"RANK": "1", "WORLD_SIZE": "2", "LOCAL_RANK": "1"}, True),
             ({}, True),
             ({"RANKZERO_BACKEND": "wandb, comet"}, True),
             ({"RANKZERO_BACKEND": "local"}, False),
@@ -95,6 +96,52 @@ class LabelTest(CometTest):
                 found = [bool(facts(journal, field)) for field in ("cometPoints", "cometCode", "cometGraph")]
                 self.assertEqual(found, [is_written] * 3)
                 self.assertEqual(journal.logged, [(0, {"epoch": 3})])
+                self.assertEqual(facts(journal, "isCandidate"), [True] * 3 if "RANK" in env else [])
+
+    @skipUnless(sys.platform == "linux", "other systems lack these locks")
+    def test_a_rank_writes_none_of_them_once_a_lower_one_on_its_node_has_an_experiment(self):
+        self.use(mock.patch.object(source_code, "_paths", return_value=[__file__]))
+        self.use(mock.patch.dict(os.environ, {"RANK": "2", "WORLD_SIZE": "4", "LOCAL_RANK": "2"}))
+        for rank, changes, is_written in [
+            (0, {}, False),
+            (1, {}, False),
+            (3, {}, True),
+            (0, {"meeting": "another"}, True),
+            (0, {"jobRole": "eval"}, True),
+        ]:
+            with self.subTest(rank=rank, **changes):
+                with self.start() as experiment:
+                    place = experiment._run._journal._place
+                    other = Election(os.path.dirname(place.path), {**place.options.origin, **changes}, rank)
+                    experiment.log_current_epoch(3)
+                    other.close()
+                    experiment.log_metric("state", "warm", step=1)
+                self.assertEqual(bool(facts(self.take_journal(), "isCandidate")), is_written)
+
+    def test_curr_step_and_curr_epoch_are_comets(self):
+        experiment = self.start()
+        for _ in range(3):
+            experiment._sdk.count_backward()
+        experiment.log_current_epoch(9)
+        self.assertEqual((experiment.curr_step, experiment.curr_epoch), (2, None))
+        experiment.curr_step += 5
+        experiment.curr_epoch = 4
+        experiment.log_metric("a", "text")
+        experiment.curr_step = experiment.curr_epoch = None
+        experiment.log_metric("a", "text")
+        journal = self.journal()
+        labels = [(one["step"], one.get("epoch")) for one in facts(journal, "cometPoints")[1:]]
+        self.assertEqual((labels, params(journal)), ([(7, 4), (None, None)], {"curr_step": 2}))
+
+    def test_a_call_adds_to_a_section_of_the_parameters(self):
+        experiment, first = self.start(), {"a": {"b": {"c": 1}, "d": 2}, "e": {"f": 3}}
+        experiment.log_parameters(first)
+        experiment.log_parameters({"a": {"b": {"g": 4}, "d": 5}})
+        experiment.log_parameter("e", {"h": 6})
+        self.assertEqual(experiment.params, {"a": {"b": {"c": 1, "g": 4}, "d": 5}, "e": {"h": 6}})
+        self.assertEqual(first["a"], {"b": {"c": 1}, "d": 2})
+        labels = [body["comet"] for body in self.journal().bodies(Kind.params)]
+        self.assertEqual([one["whole"] for one in labels if one["isAdded"]], [[], [], ["e"]])
 
     def test_switches_keep_the_code_out(self):
         self.use(mock.patch.object(source_code, "_paths", return_value=[__file__]))

@@ -113,7 +113,7 @@ class LossTest(CometTest):
         }.items():
             with self.subTest(name):
                 self.assertEqual(self.train(backward), [0, 10, 20])
-        self.assertIsNone(self.experiment.curr_step)
+        self.assertIsNone(self.experiment._step)
 
     def test_switches(self):
         self.install()

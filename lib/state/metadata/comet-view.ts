@@ -9,6 +9,8 @@ import {
   type Fields,
 } from '../../record/comet-labels.ts'
 import type { Member } from '../model.ts'
+import type { Notes } from '../types.ts'
+import { CometWriters } from './comet-writers.ts'
 import { Params } from './params.ts'
 
 export class CometView implements CometExtras {
@@ -18,11 +20,24 @@ export class CometView implements CometExtras {
   graph: string | null = null
   readonly code = new Map<string, string | null>()
   readonly replaced = new Set<string>()
+  readonly writers = new CometWriters()
   /** Both by `keyOf`. */
   private readonly explicit = new Params()
   private readonly automatic = new Params()
 
-  takeFacts(member: Member, body: Fields): void {
+  takeFacts(member: Member, body: Fields, at: number): void {
+    if (this.writers.take(member, body, at)) this.use(member, body)
+  }
+
+  chooseWriter(members: { get(instance: string): Member | undefined }, note: Notes['comet-writer']): void {
+    const member = members.get(note.instance)
+    if (member === undefined) return
+    const held = this.writers.apply(member, note.isWriter)
+    this.pointCount += held?.pointCount ?? 0
+    for (const body of held?.facts ?? []) this.use(member, body)
+  }
+
+  private use(member: Member, body: Fields): void {
     const { cometParams, cometGraph, cometCode } = body
     this.pointCount += cometPointsOf(body).length
     const { params, command } = fieldsOf(cometParams)

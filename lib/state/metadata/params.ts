@@ -20,7 +20,8 @@ interface Param {
 export class Params {
   private readonly byKey = new Map<string, Param>()
 
-  set(member: Member, params: unknown): void {
+  /** `isSection`: whether the object at a path, such as `a|b`, adds to the rank's earlier one. */
+  set(member: Member, params: unknown, isSection: ((path: string) => boolean) | null = null): void {
     const { rank } = member
     if (rank === null || typeof params !== 'object' || params === null) return
     for (const [key, value] of Object.entries(params)) {
@@ -28,7 +29,9 @@ export class Params {
       if (param === undefined) this.byKey.set(key, param = { values: [], ids: new Map(), said: new Map() })
       const said = param.said.get(rank)
       if (said !== undefined && isOlder(member, said.member)) continue
-      param.said.set(rank, { id: idOf(param, JSON.stringify(value) ?? 'null'), member })
+      const earlier = isSection && said && isObject(value) && param.values[said.id]
+      const whole = isSection && earlier ? added(JSON.parse(earlier), value, key, isSection) : value
+      param.said.set(rank, { id: idOf(param, JSON.stringify(whole) ?? 'null'), member })
     }
   }
 
@@ -37,6 +40,18 @@ export class Params {
     return [...this.byKey].map(([key, param]) => viewOf(key, param, main))
       .sort((a, b) => (a.key < b.key ? -1 : 1))
   }
+}
+
+const isObject = (value: unknown): value is object =>
+  typeof value === 'object' && value !== null && !Array.isArray(value)
+
+function added(earlier: unknown, later: unknown, path: string, isSection: (path: string) => boolean): unknown {
+  if (!isObject(earlier) || !isObject(later) || !isSection(path)) return later
+  const fields = new Map<string, unknown>(Object.entries(earlier))
+  for (const [name, value] of Object.entries(later)) {
+    fields.set(name, added(fields.get(name), value, `${path}|${name}`, isSection))
+  }
+  return Object.fromEntries(fields)
 }
 
 /** Objects that differ only in the order of their keys are one value. */

@@ -36,6 +36,7 @@ import { Repeats } from '../rows/repeats.ts'
 import { PoolRanks } from '../membership/roles.ts'
 import { RowStream, type TakeRows } from '../rows/row-stream.ts'
 import { CometView } from '../metadata/comet-view.ts'
+import { CometWriters } from '../metadata/comet-writers.ts'
 import { RestoredAssets } from '../metadata/restored-assets.ts'
 import { LowestWord, RunMetadata } from '../metadata/run-metadata.ts'
 import { RowWarnings } from '../rows/warnings.ts'
@@ -86,6 +87,7 @@ const CLASSES = [
   RowWarnings,
   CometView,
   RestoredAssets,
+  CometWriters,
 ]
 
 /** The number of metrics precedes the graph, in which they are anchors without fields. */

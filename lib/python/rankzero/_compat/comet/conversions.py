@@ -38,6 +38,15 @@ def whole_paths(values: Mapping[Any, Any], depth: int, before: str = "") -> Iter
             yield path
 
 
+def added(earlier: Any, later: Any, depth: int) -> Any:
+    """A parameter after another call, which replaces only the leaves that it names. Neither is changed."""
+    if depth <= 1 or not isinstance(earlier, abc.Mapping) or not isinstance(later, abc.Mapping):
+        return later
+    fields = {name: read_item(earlier, name) for name in earlier}
+    fields.update({name: added(fields.get(name), read_item(later, name), depth - 1) for name in later})
+    return fields
+
+
 def other_attributes(owner: Any, known: Container[str]) -> Dict[str, Any]:
     """comet_ml logs the class attributes and properties of an object too."""
     found = {}

@@ -407,11 +407,30 @@ class Experiment(Values):
 
     @property
     def curr_step(self) -> Optional[int]:
-        return self._step
+        return self._sdk.step
 
     @curr_step.setter
     def curr_step(self, step: Optional[int]) -> None:
-        self.set_step(step)
+        self._assign_step(step)
+
+    @safe
+    def _assign_step(self, step: Any) -> None:
+        self._sdk.assign("step", step)
+        if self._sdk.step is not None and self._sdk.step >= 0:
+            self._step, self._is_new = self._sdk.step, True
+
+    @property
+    def curr_epoch(self) -> Optional[float]:
+        return self._sdk.epoch
+
+    @curr_epoch.setter
+    def curr_epoch(self, epoch: Optional[float]) -> None:
+        self._assign_epoch(epoch)
+
+    @safe
+    def _assign_epoch(self, epoch: Any) -> None:
+        self._sdk.assign("epoch", epoch)
+        self._set_epoch(records_of(self._run), self._sdk.epoch, is_label=False)
 
     @property
     def alive(self) -> bool:

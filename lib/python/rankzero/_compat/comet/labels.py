@@ -47,9 +47,9 @@ class Labels:
             records.run._lifecycle.before_end.append(self._write_counters)
 
     def own_records(self) -> Optional[Records]:
-        """For what only Comet gets. Nothing merges that, so only rank 0 writes it."""
+        """For what only Comet gets. Nothing merges that, so only the lowest rank writes it."""
         records = records_of(self.run) if self.has_backend else None
-        return records if records is not None and not records.run.rank else None
+        return records if records is not None and records.may_be_lowest() else None
 
     # --- the step and the epoch
 
@@ -65,6 +65,13 @@ class Labels:
                 self.epoch = self._counters["curr_epoch"] = int(number) if number.is_integer() else number
         if self._counters and monotonic() >= self._counters_due:
             self._write_counters()
+
+    def assign(self, name: str, value: Any) -> None:
+        """Sets `step` or `epoch` like an attribute of comet_ml, which takes None and logs no parameter."""
+        number = None if value is None else _finite(value)
+        if value is None or (number is not None and abs(number) <= STEP_MAX):
+            is_whole = number is not None and (name == "step" or number.is_integer())
+            setattr(self, name, int(number or 0) if is_whole else number)
 
     def next_backward_step(self) -> int:
         return 0 if self.step is None else self.step + self._has_passed_zero
@@ -104,11 +111,11 @@ class Labels:
 
     def add_params(self, values: Mapping[Any, Any], context: Any = None) -> None:
         """Sends parameters that the run does not have under these names."""
-        records = None if not values or self.run is None or self.run.rank else records_of(self.run)
-        if records is None:
+        records = None if not values else records_of(self.run)
+        if records is None or not records.may_be_lowest():
             return
         place = {"context": str(context)} if context else {}
-        if not records.write("cometParams", {"params": plain(values), **place}):
+        if not records.write_own("cometParams", {"params": plain(values), **place}):
             say_once("comet", "automatic logging", "parameters of over 1 MB are not sent: log fewer")
 
     def set_graph(self, text: str) -> None:
@@ -116,7 +123,7 @@ class Labels:
         records, self.has_graph = self.own_records(), True
         if records is None:
             return
-        self._has_own_graph = records.write("cometGraph", {"text": text})
+        self._has_own_graph = records.write_own("cometGraph", {"text": text})
         if not self._has_own_graph:
             say_once("comet", "model graph", "it has over 1 MB and is not sent: call set_model_graph()")
 
@@ -124,7 +131,7 @@ class Labels:
         """The script has set a graph, which a restarted aggregator must not replace."""
         records, self.has_graph = self.own_records(), True
         if records is not None and self._has_own_graph:
-            self._has_own_graph = not records.write("cometGraph", {})
+            self._has_own_graph = not records.write_own("cometGraph", {})
 
 
 def _finite(value: Any) -> Optional[float]:

@@ -158,7 +158,9 @@ replace a value of the script or of an earlier fit gets a prefix, from `fit-2/` 
 | scikit-learn | The parameters of every `fit()` | Those of the outermost one. A search logs `cv/*` |
 | Git, packages, system metrics | rankzero's own, which its own flags turn off | The same |
 
-\\* Only Comet has these series. They are rank 0's, and are recorded only if the run has the Comet backend,
+\\* Only Comet has these series. They come from the lowest rank that has an experiment, as do the source code
+and the graph. If that is not rank 0, they start a minute late, and a lower rank that creates its experiment
+even later takes over from there. They are recorded only if the run has the Comet backend,
 online or with `--offline`. If you add the backend later with `sync`, it gets the local series instead.
 As with `comet_ml`, a `loss` that the script logs is in the same series. Those points are merged across ranks.
 
@@ -196,9 +198,9 @@ they are. A non-scalar loss, a tensor subclass and a device without streams are 
 
 ## Attributes
 
-`project_name`, `workspace`, `name`, `params`, `metrics`, `others`, `tags`, `context`, `curr_step`,
-`curr_epoch` and `ended` describe what this rank has set. Comet's other public attributes exist, but have no
-effect.
+`project_name`, `workspace`, `name`, `params`, `metrics`, `others`, `tags`, `context` and `ended`
+describe what this rank has set. `curr_step` and `curr_epoch` are this rank's step and epoch in Comet, and can
+be assigned. Comet's other public attributes exist, but have no effect.
 
 ## Methods
 

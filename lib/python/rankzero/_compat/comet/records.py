@@ -1,5 +1,6 @@
 """Writes the records that only the Comet backend reads. lib/record/comet-labels.ts has their format."""
 
+import os
 from collections import deque
 from functools import partial
 from math import isfinite
@@ -15,6 +16,7 @@ from ..._logger.pending_values import FOREVER
 from ..._logger.recorder import PAYLOAD_BYTES_MAX
 from ..._logger.worker_run import WorkerRun
 from ..shims import say_once
+from .election import Election
 
 Label = Dict[str, Any]
 
@@ -32,7 +34,35 @@ class Records:
         """The epoch that was declared, which can itself be None."""
         self._arriving: Deque[Tuple[Dict[str, Any], Label]] = deque()
         """Points in the order of their calls, from the first one that is still on a device."""
+        self._deferred: List[Dict[str, Any]] = []
+        self._election: Optional[Election] = None
+        place = run._journal._place
+        if run.world_size > 1 and place.options is not None and place.path:
+            self._election = Election(os.path.dirname(place.path), place.options.origin, run.rank)
         run._lifecycle.before_end.append(self._finish)
+
+    def may_be_lowest(self) -> bool:
+        """False if a lower rank is known to have an experiment."""
+        return self._election is None or not self._election.is_lost()
+
+    def write_own(self, field: str, body: Any) -> bool:
+        """Like `write`, for what Comet gets only from the lowest rank that has an experiment."""
+        if not self.run.rank:
+            return self.write(field, body)
+        facts = {field: body, "isCandidate": True}
+        if len(json_bytes(facts)) > PAYLOAD_BYTES_MAX:
+            return False
+        self._deferred.append(facts)
+        # The code is large, and is read at the start, when the lower ranks may not have come that far.
+        if field != "cometCode":
+            self._write_deferred()
+        return True
+
+    def _write_deferred(self) -> None:
+        recorder = self.run._recorder
+        deferred, self._deferred = self._deferred, []
+        for facts in deferred if deferred and self.may_be_lowest() else ():
+            recorder.submit("other", None, partial(recorder.payload, Kind.facts, facts))
 
     def write(self, field: str, body: Any) -> bool:
         """Returns False if it is too large for a record."""
@@ -95,7 +125,7 @@ class Records:
         with self.run._recorder.lock:
             while self._arriving and (until is not None or _has_arrived(self._arriving[0][0])):
                 values, label = self._arriving.popleft()
-                if not self.write("cometPoints", {**_read(values, until or 0), **label}):
+                if not self.write_own("cometPoints", {**_read(values, until or 0), **label}):
                     say_once("comet", "automatic logging", "a call of over 1 MB is not sent: split it")
 
     def _finish(self) -> None:
@@ -103,6 +133,9 @@ class Records:
         if self._arriving and pending.deadline == FOREVER:
             pending.deadline = monotonic() + self.run._lifecycle.facts.exit_timeout_ms / 1000
         self.flush(pending.deadline)
+        self._write_deferred()
+        if self._election is not None:
+            self._election.close()
 
 
 def records_of(run: Any) -> Optional[Records]:

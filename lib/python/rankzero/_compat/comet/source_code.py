@@ -34,7 +34,7 @@ def send(records: Records, keys: Iterable[Any]) -> None:
                 source = without_keys(file.read(), known)
             if source is None:
                 raise ValueError("its API key is built from parts, which cannot be masked")
-            if not records.write("cometCode", {"name": path, "source": source}):
+            if not records.write_own("cometCode", {"name": path, "source": source}):
                 raise ValueError("it has over 1 MB")
         except (OSError, SyntaxError, ValueError, RecursionError) as error:
             say_once(

@@ -106,7 +106,8 @@ def _images(
     labels.move(global_step)
     records = labels.own_records()
     # Where TensorBoard is taken too, the image is an asset already.
-    if records is None or "tensorboard" in os.environ.get("RANKZERO_TAKE", ""):
+    # Assets have no writer that the aggregator chooses, so they are rank 0's.
+    if records is None or records.run.rank or "tensorboard" in os.environ.get("RANKZERO_TAKE", ""):
         return
     channels = "first" if "C" in dataformats[:2] else "last"
     step = None if labels.step is None or labels.step < 0 else labels.step

@@ -7,7 +7,7 @@ from ..._base.fields import fields_of
 from ..._base.values import columns_of, number_of
 from ...types import Run
 from ..repeats import LatestValue, is_timer
-from .conversions import NESTING_MAX, metric_value, other_attributes, parameter_prefix, whole_paths
+from .conversions import NESTING_MAX, added, metric_value, other_attributes, parameter_prefix, whole_paths
 from .files import Files, safe
 from .fits import Fits
 from .labels import LOCAL
@@ -19,7 +19,8 @@ class Values(Files):
         super().__init__()
         self.params: Dict[str, Any] = {}
         self.metrics: Dict[str, Any] = {}
-        self.curr_epoch: Optional[int] = None
+        self._row_epoch: Optional[int] = None
+        """The metric `epoch`. Unlike `curr_epoch`, it follows `log_current_epoch()` too."""
         self._latest: Dict[str, LatestValue] = defaultdict(LatestValue)
         self._fits: Optional[Fits] = None
         self._unlogged_epoch: Dict[str, Any] = {}
@@ -118,13 +119,15 @@ class Values(Files):
         fields = fields_of(parameters)
         items = dict(getattr(parameters, "__dict__", parameters) if fields is None else fields)
         values = {self._in_context(before + str(name)): value for name, value in items.items()}
-        self.params.update(values)
+        is_mapping = isinstance(parameters, abc.Mapping)
+        depth = NESTING_MAX if nested_support and is_mapping and "hydra" not in items else 1
+        self.params.update({name: added(self.params.get(name), one, depth) for name, one in values.items()})
         records = records_of(self._run)
         if records is None:
             return
-        is_mapping = isinstance(parameters, abc.Mapping)
-        depth = NESTING_MAX if nested_support and is_mapping and "hydra" not in items else 1
-        label = {"whole": list(whole_paths(values, depth)), "context": str(self.context or "")}
+        # The aggregator adds to the sections, since an earlier process may have logged them.
+        whole = list(whole_paths(values, depth))
+        label = {"whole": whole, "context": str(self.context or ""), "isAdded": True}
         records.run._attachments.params(values, label)
         if not is_mapping and hasattr(parameters, "__dict__") and self._sdk.own_records() is not None:
             others = other_attributes(parameters, items)
@@ -141,12 +144,12 @@ class Values(Files):
             number = number_of(epoch)[0]
             epoch = epoch if number is None else int(number) if number.is_integer() else number
         if records is not None:
-            records.declare_epoch(self.curr_epoch if epoch is None else epoch)
+            records.declare_epoch(self._row_epoch if epoch is None else epoch)
         if epoch is not None and is_label:
             self._sdk.move(epoch=epoch)
-        if epoch is None or epoch == self.curr_epoch:
+        if epoch is None or epoch == self._row_epoch:
             return
-        self.curr_epoch = epoch
+        self._row_epoch = epoch
         self._unlogged_epoch = {"epoch": epoch}
         if self._run is not None and self._step not in (None, self._epoch_step):
             self._epoch_step, self._unlogged_epoch = self._step, {}
@@ -156,7 +159,7 @@ class Values(Files):
     @safe
     def log_current_epoch(self, value: int) -> None:
         self._set_epoch(records_of(self._run), value, is_label=False)
-        self._sdk.add_points({"curr_epoch": self.curr_epoch}, {"step": None})
+        self._sdk.add_points({"curr_epoch": self._row_epoch}, {"step": None})
 
     @safe
     def log_epoch_end(self, epoch_cnt: int, step: Optional[int] = None) -> None:
