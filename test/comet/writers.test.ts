@@ -64,16 +64,31 @@ it.each([
 })
 
 it.each([
-  [{ isAdded: true, whole: [] }, { a: { x: 1, y: 2 }, b: 3, c: [5] }],
-  [{ isAdded: true, whole: ['s|a'] }, { a: { y: 2 }, b: 3, c: [5] }],
-  [{ isAdded: true, whole: ['s'] }, { a: { y: 2 }, c: [5] }],
+  [
+    { isAdded: true, whole: [] },
+    { a: { x: 1, y: 2 }, b: 3, c: [5] },
+  ],
+  [
+    { isAdded: true, whole: ['s|a'] },
+    { a: { y: 2 }, b: 3, c: [5] },
+  ],
+  [
+    { isAdded: true, whole: ['s'] },
+    { a: { y: 2 }, c: [5] },
+  ],
   [{ whole: [] }, { a: { y: 2 }, c: [5] }],
   [undefined, { a: { y: 2 }, c: [5] }],
 ])('a section with the label %j becomes %j, also across a resume', (comet, value) => {
   const desk = newDesk()
-  for (const s of [{ a: { x: 1 }, b: 3, c: [4, 4] }, { a: { y: 2 }, c: [5] }]) {
+  for (const s of [
+    { a: { x: 1 }, b: 3, c: [4, 4] },
+    { a: { y: 2 }, c: [5] },
+  ]) {
     for (const one of launchOf(2, (desk.now += 60_000))) {
-      desk.join(one).take(one.say(Kind.params, { params: { s }, comet })).end(one)
+      desk
+        .join(one)
+        .take(one.say(Kind.params, { params: { s }, comet }))
+        .end(one)
     }
   }
   expect(desk.state.params()).toEqual([{ key: 's', value }])

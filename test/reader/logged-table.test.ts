@@ -110,7 +110,9 @@ async function shownRows(run: RunReader): Promise<string[]> {
   const answer = mediaAnswer(new Map([['run', media.catalog]]), { show: 'section' }, notes)
   const { tiles } = (answer as MediaAnswers['section']).cards[0]!
   expect(tiles).toHaveLength(1)
-  const tables = await tablesOf(tiles[0]!.file!, async (one) => readFileSync(join(dir, '.assets', one.sha256)))
+  const tables = await tablesOf(tiles[0]!.file!, async (one) =>
+    readFileSync(join(dir, '.assets', one.sha256)),
+  )
   return tables.map(({ rows }) => rows.join(' '))
 }
 

@@ -144,8 +144,6 @@ it("a table has the rows of all ranks, each with its rank's image, unless the co
   expect(await textsOf('shards/odd', 'p.dim')).toEqual(
     [0, 1].map((rank) => `The ranks logged different columns. These rows are from rank ${rank}.`),
   )
-  await card('shards/all').locator('summary').click() //SHOT
-  await region('shards').screenshot({ path: '/tmp/tables-shot.png' }) //SHOT
 })
 
 it('a table has a row count, image cells, pages and numeric sorting, and text stays text', async () => {

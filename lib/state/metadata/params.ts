@@ -17,11 +17,13 @@ interface Param {
   said: Map<Rank, { id: number; member: Member }>
 }
 
+type IsSection = (path: string) => boolean
+
 export class Params {
   private readonly byKey = new Map<string, Param>()
 
   /** `isSection`: whether the object at a path, such as `a|b`, adds to the rank's earlier one. */
-  set(member: Member, params: unknown, isSection: ((path: string) => boolean) | null = null): void {
+  set(member: Member, params: unknown, isSection: IsSection | null = null): void {
     const { rank } = member
     if (rank === null || typeof params !== 'object' || params === null) return
     for (const [key, value] of Object.entries(params)) {
@@ -30,7 +32,8 @@ export class Params {
       const said = param.said.get(rank)
       if (said !== undefined && isOlder(member, said.member)) continue
       const earlier = isSection && said && isObject(value) && param.values[said.id]
-      const whole = isSection && earlier ? added(JSON.parse(earlier), value, key, isSection) : value
+      const whole: unknown =
+        isSection && earlier ? added(JSON.parse(earlier), value, key, isSection) : value
       param.said.set(rank, { id: idOf(param, JSON.stringify(whole) ?? 'null'), member })
     }
   }
@@ -45,7 +48,7 @@ export class Params {
 const isObject = (value: unknown): value is object =>
   typeof value === 'object' && value !== null && !Array.isArray(value)
 
-function added(earlier: unknown, later: unknown, path: string, isSection: (path: string) => boolean): unknown {
+function added(earlier: unknown, later: unknown, path: string, isSection: IsSection): unknown {
   if (!isObject(earlier) || !isObject(later) || !isSection(path)) return later
   const fields = new Map<string, unknown>(Object.entries(earlier))
   for (const [name, value] of Object.entries(later)) {

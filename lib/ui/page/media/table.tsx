@@ -157,7 +157,8 @@ const clipped = (text: string): string =>
 
 function sizeText({ rows, head, file }: Props & MediaTable): string {
   const text = `${count(rows.length)} ${rows.length === 1 ? 'row' : 'rows'}`
-  const cut = `First ${text} of a ${size(bytesOf(file))} ${file.parts ? 'table' : 'file'}; only these are sorted`
+  const kind = file.parts ? 'table' : 'file'
+  const cut = `First ${text} of a ${size(bytesOf(file))} ${kind}; only these are sorted`
   const columns = ` · first ${TABLE_COLUMNS_SHOWN} of ${count(head.length)} columns`
   return (bytesOf(file) > TABLE_BYTES_MAX ? cut : text) + (head.length > TABLE_COLUMNS_SHOWN ? columns : '')
 }
