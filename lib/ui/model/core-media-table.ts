@@ -1,7 +1,5 @@
 /** Reads and sorts a logged CSV table. Pure. */
-import { cellNumber, encodingOf, joinTables, parseTable, type CsvTable } from '../../reader/core-csv-table.ts'
-import { TABLE_BYTES_MAX } from '../limits.ts'
-import type { MediaFile } from './core-media.ts'
+import { cellNumber, encodingOf, parseTable, type CsvTable } from '../../reader/core-csv-table.ts'
 import { formatValue } from './core-units.ts'
 
 export interface MediaTable extends CsvTable {
@@ -14,51 +12,11 @@ export interface TableOrder {
   isDescending: boolean
 }
 
-/** The rows of the ranks that logged the same columns. */
-export interface RanksTable extends MediaTable {
-  files: MediaFile[]
-  /** The rank that logged a row, whose images its cells name. */
-  ranks: ReadonlyMap<readonly string[], number>
-}
-
-export const partsOf = (file: MediaFile): MediaFile[] => file.parts ?? [file]
-
-export const bytesOf = (file: MediaFile): number => partsOf(file).reduce((sum, { size }) => sum + size, 0)
-
-/** Reads the first `TABLE_BYTES_MAX` of a table's files. There is one result for each set of columns. */
-export async function tablesOf(
-  file: MediaFile,
-  read: (file: MediaFile, bytesMax: number) => Promise<Uint8Array>,
-): Promise<RanksTable[]> {
-  const reads: Promise<[MediaFile, CsvTable]>[] = []
-  let room = TABLE_BYTES_MAX
-  for (const part of partsOf(file)) {
-    if (room <= 0) break
-    const isWhole = part.size <= room
-    reads.push(read(part, room).then((bytes) => [part, parsed(bytes, isWhole)]))
-    room -= part.size
-    // Browsers fail requests when thousands are pending.
-    if (reads.length % FILES_AT_ONCE === 0) await Promise.all(reads.slice(-FILES_AT_ONCE))
-  }
-  return joinTables(await Promise.all(reads)).map(({ sources, ...table }) => {
-    const ranks = sources.flatMap(({ source, rows }) => Array.from({ length: rows }, () => source.rank))
-    return {
-      ...withTypes(table),
-      files: sources.map(({ source }) => source),
-      ranks: new Map(table.rows.map((row, at) => [row, ranks[at] ?? file.rank])),
-    }
-  })
-}
-
-const FILES_AT_ONCE = 64
-
 /** `isWhole`: false if `bytes` are only the start of the file, whose last line is then incomplete. */
-const parsed = (bytes: Uint8Array, isWhole: boolean): CsvTable =>
-  parseTable(new TextDecoder(encodingOf(bytes)).decode(bytes), isWhole)
+export const tableOf = (bytes: Uint8Array, isWhole: boolean): MediaTable =>
+  withTypes(parseTable(new TextDecoder(encodingOf(bytes)).decode(bytes), isWhole))
 
-export const tableOf = (bytes: Uint8Array, isWhole: boolean): MediaTable => withTypes(parsed(bytes, isWhole))
-
-function withTypes(table: CsvTable): MediaTable {
+export function withTypes(table: CsvTable): MediaTable {
   const { head, rows, hasDecimalComma } = table
   const isNumber = (cell: string): boolean => cellNumber(cell, hasDecimalComma) !== null
   return { ...table, isNumeric: head.map((_, at) => rows.every((row) => !row[at] || isNumber(row[at]))) }

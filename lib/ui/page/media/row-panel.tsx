@@ -2,13 +2,8 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { ROW_STEPS_SHOWN, TABLE_BYTES_MAX, TABLE_COLUMNS_SHOWN, TABLE_ROWS_SHOWN } from '../../limits.ts'
-import {
-  bytesOf,
-  keyColumnOf,
-  tablesOf,
-  type MediaTable,
-  type RanksTable,
-} from '../../model/core-media-table.ts'
+import { keyColumnOf, type MediaTable } from '../../model/core-media-table.ts'
+import { bytesOf, tablesOf, type RanksTable } from '../../model/core-ranks-table.ts'
 import { NO_STEP, stemOf, type MediaFile } from '../../model/core-media.ts'
 import { wholeLabelOfRun } from '../run-name.tsx'
 import { SidePanel, useLoaded } from '../side-panel.tsx'

@@ -4,15 +4,14 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { ranksText } from '../../../record/rank-text.ts'
 import { groupBy } from '../../../state/group-by.ts'
 import {
-  bytesOf,
   hasProse,
-  partsOf,
   roundedCell,
   rowsWith,
   sortedRows,
   type MediaTable,
   type TableOrder,
 } from '../../model/core-media-table.ts'
+import { bytesOf, partsOf } from '../../model/core-ranks-table.ts'
 import { NO_STEP, type MediaFile } from '../../model/core-media.ts'
 import { TABLE_BYTES_MAX, TABLE_CELL_CHARS_MAX, TABLE_COLUMNS_SHOWN, TABLE_ROWS_SHOWN } from '../../limits.ts'
 import { shortLists } from '../client.ts'
