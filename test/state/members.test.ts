@@ -374,6 +374,24 @@ describe('what a member says', () => {
     expect(desk.state.member('f'.repeat(32))).toBe(null)
   })
 
+  test.each([
+    [[['loss', 89], ['torch/lr', 87]], 89],
+    [[['loss', 2], ['torch/lr', 87]], 87],
+    [[['torch/lr', 87], ['loss', 2]], 2],
+    [[['torch/lr', 87], ['torch/lr', 3]], 3],
+  ] as const)('after %j has the last step %d, however it is batched', (calls, lastStep) => {
+    for (const isBatched of [true, false]) {
+      const sender = life('a', 1000)
+      const desk = new Desk().join(sender)
+      for (const [name, step] of calls) {
+        sender.log({ [name]: 1 }, step)
+        if (!isBatched) desk.take(sender)
+      }
+      if (isBatched) desk.take(sender)
+      expect(desk.state.member(sender.instance)).toMatchObject({ lastStep })
+    }
+  })
+
   test('of params and views is the newest life\'s word, also when an older one speaks later', () => {
     const desk = new Desk()
     const [old, young] = [life('a', 1000), life('b', 5000)]

@@ -5,16 +5,17 @@ import type { Members } from './members.ts'
 import type { Member } from '../model.ts'
 import { sumOf } from '../payload.ts'
 import type { Batch, Notes } from '../types.ts'
+import { isAutomatic } from './runners.ts'
 
 export function noteLast(member: Member, batch: Batch): void {
   let last = 0
-  for (const { count, seqs, steps, times } of batch.groups) {
+  for (const { count, seqs, times } of batch.groups) {
     noteLogged(member, times[0]!, times[count - 1]!)
     if (seqs[count - 1]! < last) continue
     last = seqs[count - 1]!
-    member.edit().lastStep = steps[count - 1]!
     member.lastTime = Math.max(member.lastTime ?? -Infinity, times[count - 1]!)
   }
+  noteStep(member, batch)
   for (const { count, times } of batch.unmatched) {
     noteLogged(member, valueAt(times, 0), valueAt(times, count - 1))
     member.lastTime = Math.max(member.lastTime ?? -Infinity, valueAt(times, count - 1))
@@ -23,6 +24,20 @@ export function noteLast(member: Member, batch: Batch): void {
     member.lastTime = Math.max(member.lastTime ?? -Infinity, time)
     // All parts of a split run must arrive at the same launches.
     if (kind === KIND_VALUES_ELSEWHERE) noteLogged(member, time, time)
+  }
+}
+
+/** Automatic metrics are written after the script's later calls, so they do not take its step back. */
+function noteStep(member: Member, { groups }: Batch): void {
+  if (groups.length === 0) return
+  const details = member.edit()
+  const endOf = ({ seqs, count }: Batch['groups'][number]): number => valueAt(seqs, count - 1)
+  const callsLog = (): boolean =>
+    [...member.layouts.values()].some(({ shape }) => shape && !isAutomatic(shape))
+  for (const { layout, count, steps } of groups.toSorted((a, b) => endOf(a) - endOf(b))) {
+    const [shape, step] = [member.layouts.get(layout)?.shape, valueAt(steps, count - 1)]
+    const isLate = step < (details.lastStep ?? -1) && shape && isAutomatic(shape) && callsLog()
+    if (!isLate) details.lastStep = step
   }
 }
 
