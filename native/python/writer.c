@@ -36,7 +36,7 @@ typedef struct { PyObject head; long long cursor[CURSOR_FIELDS]; uint32_t seed; 
 typedef struct {
   PyObject head;
   long long step, named_step, marked_step;
-  bool busy, exclusive, has_peers;
+  bool busy, exclusive, is_marking;
 } Run;
 
 /* The arguments of log(). A weight of 0 means that none was given. A CountedStep is not a named step. */
@@ -195,7 +195,7 @@ static bool pack_values(PyObject *values, PyObject *names, Py_ssize_t count, cha
 static bool write_record(Run *run, const Call *call) {
   if (!*unforked || cache.run != run || PyDict_Size(call->values) != cache.count) return false;
   Journal *journal = (Journal *)cache.journal;
-  bool is_weighted = call->weight > 0, is_marked = run->has_peers && !call->is_named;
+  bool is_weighted = call->weight > 0, is_marked = run->is_marking && !call->is_named;
   uint64_t flags = (is_weighted ? FLAG_WEIGHT : 0) | (is_marked ? FLAG_MARK : 0);
   uint32_t values_at = sizeof(Head) + 8 * (is_weighted + is_marked), size = values_at + 8 * cache.count;
   long long stop = journal->cursor[AT] + size;
@@ -402,7 +402,7 @@ static PyType_Slot run_slots[] = {
   {Py_tp_members, (PyMemberDef[]){{"_step", T_LONGLONG, offsetof(Run, step), 0, NULL},
                                   {"_named_step", T_LONGLONG, offsetof(Run, named_step), 0, NULL},
                                   {"_marked_step", T_LONGLONG, offsetof(Run, marked_step), 0, NULL},
-                                  {"_has_peers", T_BOOL, offsetof(Run, has_peers), 0, NULL}, {0}}},
+                                  {"_is_marking", T_BOOL, offsetof(Run, is_marking), 0, NULL}, {0}}},
   {Py_tp_getset, (PyGetSetDef[]){{"_busy", get_flag, set_flag, NULL, (void *)offsetof(Run, busy)},
                                  {"_exclusive", get_flag, set_flag, NULL, (void *)offsetof(Run, exclusive)},
                                  {0}}},

@@ -13,8 +13,10 @@ afterEach(() => place.dispose())
 
 it('reports a hang, shows the stacks, and resolves the hang when the job continues', async () => {
   const job = startJob(place, 'read_shard')
-  const message =
-    /^Rank 1 is stuck in read_shard \(hang_trainer\.py:\d+\) at optimizer step 5; ranks 0, 2 wait in all_reduce$/
+  const message = new RegExp(
+    String.raw`^Rank 1 is stuck in read_shard \(hang_trainer\.py:\d+\) at optimizer step 5; ` +
+      'ranks 0, 2 wait in all_reduce$',
+  )
   expect(await firstFinding(place)).toMatchObject({
     ranks: [1],
     step: 5,

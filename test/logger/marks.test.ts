@@ -77,8 +77,14 @@ it.each<[string, (run: WorkerRun) => unknown]>([
 })
 
 it('marks only the metrics of the only rank', () => {
-  const script = (run: WorkerRun): unknown =>
-    [run.log(a), run.histogram('h', [1]), run.asset(BYTES), run.alert('1'), run.log(a, 5), run.log(b)]
+  const script = (run: WorkerRun): unknown => [
+    run.log(a),
+    run.histogram('h', [1]),
+    run.asset(BYTES),
+    run.alert('1'),
+    run.log(a, 5),
+    run.log(b),
+  ]
   expect(callsOf(script, 1)).toBe('0 counted, 0 none, 0 none, 0 none, 5 none, 5 pinned')
 })
 

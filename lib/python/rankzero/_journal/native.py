@@ -88,7 +88,7 @@ if TYPE_CHECKING or writer is None:
         """The last step that the script has passed, or -1."""
         _marked_step: int
         """The step of the last marked call (_logger/marks.py), or -1."""
-        _has_peers: bool
+        _is_marking: bool
         """Other ranks or children may log to the run, so calls of log() without a step are marked."""
         _is_alone: bool
         """It is the only rank, and no child. Only its metrics are marked, and in no particular order."""

@@ -31,7 +31,7 @@ if writer is not None:
 
 def mark_values(state: RunState, step: int) -> int:
     """The mark of a log() call without a step that has got `step`, or 0 in a standby journal."""
-    if not state._has_peers:
+    if not state._is_marking:
         return 0
     state._marked_step = step
     return PLACEMENTS * ticks.current[0] + (PINNED if step == state._named_step else COUNTED)

@@ -48,7 +48,7 @@ class Recorder:
         self._nested_left = REENTRANT_MAX
         state._journal = journal
         state._nested = []
-        state._busy = state._exclusive = state._has_peers = state._is_alone = False
+        state._busy = state._exclusive = state._is_marking = state._is_alone = False
         state._named_step = state._marked_step = -1
 
     @property

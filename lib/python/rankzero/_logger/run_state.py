@@ -51,8 +51,8 @@ def parse(state: Any) -> Optional[RunState]:
         return None
     rank, instance, ordinal, time, step, optimizer_steps, job, run, role = match.groups()
     steps = (min(int(digits), STEP_MAX) if digits else None for digits in (step, optimizer_steps))
-    state = RunState(instance, int(ordinal), int(time), next(steps), next(steps), job, run or None, role)
-    return state if rank is None else state._replace(rank=int(rank))
+    place = (job, run or None, role, None if rank is None else int(rank))
+    return RunState(instance, int(ordinal), int(time), next(steps), next(steps), *place)
 
 
 class Place(NamedTuple):

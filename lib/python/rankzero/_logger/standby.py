@@ -18,7 +18,7 @@ class StandbyRun(WorkerRun):
         super().__init__(parent._lifecycle.facts, journal, parent._lifecycle.keeper)
         self.parent = parent
         self.last_step = parent.last_step
-        self._step, self._has_peers = parent._step, False
+        self._step, self._is_marking = parent._step, False
         self._is_continued = parent._is_continued
         self._dimensions = parent._dimensions
         self._shapes.steps = parent._shapes.steps.copy()

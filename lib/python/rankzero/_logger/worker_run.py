@@ -124,7 +124,7 @@ class WorkerRun(Run, RunState):
         self._shapes = shapes = Shapes(self._add_layout)
         self._known = shapes.single
         self._recorder = recorder = Recorder(self, journal, facts.rank)
-        self._has_peers, self._is_alone = True, facts.world_size == 1 and facts.open.get("source") != "child"
+        self._is_marking, self._is_alone = True, facts.world_size == 1 and facts.open.get("source") != "child"
         self._pending = PendingValues(recorder, shapes)
         self._stop = StopFlag(recorder)
         self._step_facts = StepFacts(recorder)
@@ -186,7 +186,7 @@ class WorkerRun(Run, RunState):
                                 take(shape.spans, step)
                             if is_named:
                                 self._named_step = step
-                            elif self._has_peers:
+                            elif self._is_marking:
                                 self._marked_step = step
                                 mark = PINNED if step == self._named_step else COUNTED
                                 mark += PLACEMENTS * tick[0]
