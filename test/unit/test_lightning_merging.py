@@ -76,7 +76,7 @@ class MergingTest(ClientTest):
     def test_each_kind_of_call_stores_its_value_with_a_reduction(self):
         cases = [
             (result("mean", count=8), ("mean", 8)),
-            (result("empty", count=0), ("mean", None)),
+            (result("empty", count=0), ("mean", 0)),
             (result("sum", "sum"), ("sum", None)),
             (result("min", "min"), ("min", None)),
             (result("max", "max"), ("max", None)),
