@@ -15,8 +15,10 @@ interface Loop {
   /** Where the rate is logged, and where a second metric is. */
   log: Place | 'never'
   loss?: Place
-  /** What the step counts. With `calls`, the script passes none. */
-  counts?: 'updates' | 'micro' | 'tokens' | 'epochs' | 'calls'
+  /** What the step counts. With `calls` the script passes none, and with `rows` it passes none to wandb. */
+  counts?: 'updates' | 'micro' | 'tokens' | 'epochs' | 'calls' | 'rows'
+  /** The loop has two updates, or it logs each update at the top of the next iteration. */
+  layout?: 'alternate' | 'defer'
   first?: number
   accumulation?: number
   /** It logs in the updates whose index has this remainder. */
@@ -26,8 +28,8 @@ interface Loop {
   epoch?: number
   /** A metric that is logged at step 0, before the loop. */
   initial?: string
-  /** Every fourth update has one: before it, or after it at the next step. */
-  evaluation?: 'top' | 'next'
+  /** Every fourth update has one: before it, after it at the next step, or after it without a step. */
+  evaluation?: 'top' | 'next' | 'row'
   resume?: 'step' | 'state'
   optimizer?: false
   updates?: number
@@ -86,7 +88,15 @@ it('has torch/lr equal to the rate that the script logs, at every step', () => {
     ...product(PLACES, [{ first: 1 }], [{ initial: 'val' }, { initial: 'lr' }]),
     ...product(PLACES, [{ every: 3 }, { every: 3, phase: 2 }, { every: 3, first: 14 }]),
     ...product([{ log: 'before' }, { log: 'after' }], [{ loss: 'end' }], [{ accumulation: 4 }, MICRO]),
+    ...product(
+      [{ log: 'after' }],
+      [{ layout: 'alternate' }, { layout: 'defer' }],
+      [...FIRST, { counts: 'calls' }],
+    ),
+    ...product([{ log: 'after', layout: 'alternate', every: 4, phase: 2 }], FIRST),
+    ...product([{ log: 'before' }, { log: 'after' }], [{ counts: 'rows' }], [{}, { evaluation: 'row' }]),
     { log: 'before', evaluation: 'next' },
+    { log: 'after', evaluation: 'next' },
     { log: 'after', first: 1, evaluation: 'top' },
     { log: 'after', first: 1, evaluation: 'next' },
   ] satisfies Loop[]

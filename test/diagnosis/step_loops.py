@@ -13,6 +13,7 @@ from unittest import mock
 
 import rankzero
 import torch
+from rankzero import wandb
 from rankzero._logger import agent, diagnosis
 
 from ..unit.support import Journal
@@ -21,7 +22,8 @@ from ..unit.support import Journal
 class Loop:
     def __init__(self, options: Dict[str, Any]) -> None:
         self.options = options
-        self.run: Any = rankzero.init()
+        self.logger: Any = wandb.init() if options.get("counts") == "rows" else rankzero.init()
+        self.run = getattr(self.logger, "_ours", self.logger)
         self.weight = torch.nn.Parameter(torch.zeros(1))
         self.optimizer = torch.optim.SGD([self.weight], lr=1)
 
@@ -34,13 +36,15 @@ class Loop:
             "tokens": 512 * index + index * index,
             "epochs": update // 5,
         }
-        return None if get("counts") == "calls" else get("first", 0) + steps[get("counts", "updates")]
+        is_counted = get("counts") in ("calls", "rows")
+        return None if is_counted else get("first", 0) + steps[get("counts", "updates")]
 
     def log(self, place: str, update: int, micro: int) -> None:
         is_due = update % self.options.get("every", 1) == self.options.get("phase", 0)
         for name, where in (("lr", self.options["log"]), ("loss", self.options.get("loss"))):
             if where == place and is_due:
-                self.run.log({name: self.optimizer.param_groups[0]["lr"]}, step=self.step_of(update, micro))
+                rate = self.optimizer.param_groups[0]["lr"]
+                self.logger.log({name: rate}, step=self.step_of(update, micro))
 
     def train(self, begin: int, end: int) -> None:
         get, last = self.options.get, self.options.get("accumulation", 1) - 1
@@ -64,6 +68,26 @@ class Loop:
                 self.log("end", update, micro)
             if get("evaluation") == "next" and update % 4 == 3:
                 self.run.log({"val": 1}, step=update + 1)
+            if get("evaluation") == "row" and update % 4 == 3:
+                self.logger.log({"val": 1})
+
+    def update(self, update: int) -> None:
+        self.optimizer.param_groups[0]["lr"] = (update + 1) / 1024
+        self.optimizer.step()
+
+    def alternate(self, begin: int, end: int) -> None:
+        for update in range(begin, end, 2):
+            self.update(update)
+            self.log("after", update, 0)
+            self.update(update + 1)
+            self.log("after", update + 1, 0)
+
+    def defer(self, begin: int, end: int) -> None:
+        for update in range(begin, end + 1):
+            if update > begin:
+                self.log("after", update - 1, 0)
+            if update < end:
+                self.update(update)
 
     def stop(self) -> None:
         """A crash or a hang writes a record, and a kill leaves only the counters."""
@@ -76,7 +100,7 @@ class Loop:
         if get("initial"):
             self.run.log({get("initial"): -1}, step=0)
         if get("resume") is None:
-            self.train(0, updates)
+            getattr(self, get("layout", "train"))(0, updates)
         else:
             self.train(0, 5)
             state = self.run.state_dict()

@@ -251,7 +251,7 @@ class Auto:
         """The step of the waiting record: the script's for that update, or else the one after the last."""
         if self._trainer_step is not None:
             return self._trainer_step
-        if run._counts_rows:
+        if run._counts_rows and run.world_size > 1:  # The ranks' counts of rows may differ.
             return self._last + 1
         named, last = self._steps.latest() if named is None else named, self._last
         if self._assumed and named < self._assumed:

@@ -2,7 +2,7 @@
 
 from typing import Any, Callable, List, Optional
 
-from .._base.call_sites import AFTER, BEFORE, current_site, position_of
+from .._base.call_sites import AFTER, BEFORE, Site, current_site, position_of
 from .marks import NO_STEP
 from .steps import Span
 
@@ -22,8 +22,12 @@ class UpdateSteps:
         self._has_micro_steps = False
         """Calls that follow the update in the loop's code also ran before the first one."""
         self._sites = 0
+        self._updates = 0
+        self._first_update: Site = []
         self._step: Optional[int] = None
         """The script's step at the latest update. None before the first."""
+        self._first_free = 0
+        """The lowest step that the script had not logged by the latest update."""
         self._has_moved = False
         self._after_step = NO_STEP
         self._records = 0
@@ -69,6 +73,8 @@ class UpdateSteps:
                 return then  # The step counts updates, and the next micro-batch has begun a new one.
             if 0 < step - then <= run._journal.seq() - self._records:
                 return then + 1  # Each step has a call, and the first one after the update belongs to it.
+        if step > self._first_free:  # An evaluation may have followed at a higher step.
+            return min([step, *(span.last for span in self._after if span.last >= self._first_free)])
         return step
 
     def advance(self) -> int:
@@ -77,11 +83,12 @@ class UpdateSteps:
         if run is None:
             return NO_STEP
         step, sites = run._step, run._shapes.steps.sites
+        if not self._updates:
+            self._first_update = current_site()
         if len(sites) != self._sites:
             self._classify(sites)
-        previous = self.latest() if self._before or self._has_micro_steps else step
-        if self._step is None:
-            previous = NO_STEP
+        self._updates += 1
+        previous = NO_STEP if self._step is None else self.latest()
         self._has_moved = has_moved = step != self._step
         if self._before:
             before, after = _last(self._before), _last(self._after)
@@ -92,7 +99,7 @@ class UpdateSteps:
             self._is_ahead, self._after_step = is_ahead, after
         elif self._has_micro_steps:
             self._records, self._after_step = run._journal.seq(), _last(self._after)
-        self._step = step
+        self._step, self._first_free = step, step + bool(sites)
         return previous
 
     def _classify(self, sites: List[Any]) -> None:
@@ -100,6 +107,9 @@ class UpdateSteps:
         for span, site in sites[self._sites :]:
             self._sites += 1
             position = position_of(site, update)
+            # A call that skips only the first update logs the previous one, as does a call between two.
+            if position == BEFORE and (self._updates == 1 or position_of(site, self._first_update) == AFTER):
+                position = AFTER
             if is_first and position == AFTER:
                 self._has_micro_steps = True
             # Or the loop has repeated the names of an initial evaluation, before its first update.
