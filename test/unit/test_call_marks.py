@@ -72,8 +72,8 @@ class CallMarksTest(CometTest):
             with self.subTest(script):
                 ticks.current[0] = 0
                 run = start()
-                names = dict(run=run, log=getattr(run, "log", None), a={"a": 1}, b={"b": 1}, tick=tick)
-                exec(script, dict(names, wandb=wandb, CountedStep=CountedStep, rankzero=rankzero))
+                names = {"run": run, "log": getattr(run, "log", None), "a": {"a": 1}, "b": {"b": 1}}
+                exec(script, dict(names, tick=tick, wandb=wandb, CountedStep=CountedStep, rankzero=rankzero))
                 finish(run)
                 self.assertEqual(marks_in(self.take_journal()), expected)
 
@@ -195,7 +195,7 @@ class CallMarksTest(CometTest):
             with self.subTest(script):
                 ticks.current[0] = 0
                 run, value = rankzero.init(), Computing()
-                with mock.patch.object(worker_run, "begin_all", lambda _: ([value], {}, True)):
+                with mock.patch.object(worker_run, "begin_all", return_value=([value], {}, True)):
                     run.log({"a": 1})
                 tick()
                 exec(script, {"run": run})
