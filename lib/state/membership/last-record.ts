@@ -5,7 +5,6 @@ import type { Members } from './members.ts'
 import type { Member } from '../model.ts'
 import { sumOf } from '../payload.ts'
 import type { Batch, Notes } from '../types.ts'
-import { isAutomatic } from './runners.ts'
 
 export function noteLast(member: Member, batch: Batch): void {
   let last = 0
@@ -32,11 +31,10 @@ function noteStep(member: Member, { groups }: Batch): void {
   if (groups.length === 0) return
   const details = member.edit()
   const endOf = ({ seqs, count }: Batch['groups'][number]): number => valueAt(seqs, count - 1)
-  const callsLog = (): boolean =>
-    [...member.layouts.values()].some(({ shape }) => shape && !isAutomatic(shape))
+  const callsLog = (): boolean => [...member.layouts.values()].some(({ shape }) => !shape.isAutomatic)
   for (const { layout, count, steps } of groups.toSorted((a, b) => endOf(a) - endOf(b))) {
     const [shape, step] = [member.layouts.get(layout)?.shape, valueAt(steps, count - 1)]
-    const isLate = step < (details.lastStep ?? -1) && shape && isAutomatic(shape) && callsLog()
+    const isLate = step < (details.lastStep ?? -1) && shape?.isAutomatic === true && callsLog()
     if (!isLate) details.lastStep = step
   }
 }

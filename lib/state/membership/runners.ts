@@ -6,14 +6,11 @@ import type { LoggedPace } from '../../record/diagnosis.ts'
 import { indexAlong, PIPELINE_DIMENSION } from '../../record/mesh.ts'
 import { HEIR_AFTER_MS } from '../limits.ts'
 import { isAccepted, type Members } from './members.ts'
-import type { Member, Role, Shape } from '../model.ts'
+import type { Member, Role } from '../model.ts'
 import type { Pace } from './pace.ts'
 
 /** Metrics that the PyTorch hooks log by themselves. */
 export const AUTOMATIC_PREFIX = 'torch/'
-
-export const isAutomatic = ({ metrics }: Shape): boolean =>
-  metrics.every(({ name }) => name.startsWith(AUTOMATIC_PREFIX))
 
 export const offsetOf = ({ started, startedAt }: Member): number => started - startedAt
 
@@ -28,7 +25,9 @@ function loggedRankOf(member: Member, pace: Pace): LoggedRank {
     rank,
     host: origin.node,
     isLive: current === member,
-    callsLog: ![...tracks.keys()].every(isAutomatic),
+    callsLog: [...tracks.keys()].some(({ metrics }) =>
+      metrics.some(({ name }) => !name.startsWith(AUTOMATIC_PREFIX)),
+    ),
     pace,
     offset,
     ...pace.usual(),
