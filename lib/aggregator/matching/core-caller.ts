@@ -19,7 +19,7 @@ interface KnownPair {
 interface Relation {
   pairs: Map<CallKind, KnownPair>
   /** The two most frequent calls that both make, and the numbers of calls and kinds when they were chosen. */
-  beats: Pair[]
+  references: Pair[]
   calls: number
   kinds: number
 }
@@ -160,7 +160,7 @@ export class Caller {
   }
 
   /** The most frequent call that both make, other than `kind`. */
-  beatWith(leader: Caller, kind: CallKind): Pair | null {
+  referenceWith(leader: Caller, kind: CallKind): Pair | null {
     const { kinds, ticks } = this.log
     if (kinds.length === 1) return null
     const relation = this.#relationTo(leader)
@@ -172,10 +172,14 @@ export class Caller {
         const pair = this.pairWith(leader, one)
         return pair?.mine[0] === one && !pair.isIgnored ? { pair, calls: this.seen(pair.mine) } : []
       })
-      const beats = pairs.sort((a, b) => b.calls - a.calls).slice(0, 2)
-      Object.assign(relation, { beats: beats.map(({ pair }) => pair), calls: ticks.length, kinds: allKinds })
+      const references = pairs.sort((a, b) => b.calls - a.calls).slice(0, 2)
+      Object.assign(relation, {
+        references: references.map(({ pair }) => pair),
+        calls: ticks.length,
+        kinds: allKinds,
+      })
     }
-    return relation.beats.find(({ mine }) => !mine.includes(kind)) ?? null
+    return relation.references.find(({ mine }) => !mine.includes(kind)) ?? null
   }
 
   #columnsOf(layout: number): ReadonlyMap<string, number> {
@@ -188,7 +192,7 @@ export class Caller {
     let relation = this.#relations.get(leader)
     if (relation === undefined) {
       if (this.#relations.size >= RELATIONS_MAX) this.#relations.clear()
-      relation = { pairs: new Map(), beats: [], calls: 0, kinds: 0 }
+      relation = { pairs: new Map(), references: [], calls: 0, kinds: 0 }
       this.#relations.set(leader, relation)
     }
     return relation

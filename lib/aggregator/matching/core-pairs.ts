@@ -21,7 +21,7 @@ export type Partner =
   | { is: 'found'; place: number; step: number }
   /** The leader has gone on without it. `place` is where it would have been among the leader's calls. */
   | { is: 'skipped'; place: number }
-  /** The leader has not come so far. `isRare`: the call is placed by a beat, which the leader has made. */
+  /** The leader is behind. `isRare`: the call is placed by a reference call that the leader has made. */
   | { is: 'behind'; isRare: boolean }
   /** The leader is so far ahead that its calls are no longer known. */
   | { is: 'forgotten' }
@@ -120,7 +120,7 @@ export interface Position {
   tick: number
   pair: Pair
   /** The most frequent other call that both make. */
-  beat: Pair | null
+  reference: Pair | null
   /** The process makes that call more often than this one. */
   isRarer: boolean
   hasLeaderEnded: boolean
@@ -128,34 +128,40 @@ export interface Position {
 
 /** The k-th call of a kind within a tick is the partner of the leader's k-th, unless the kind is rare. */
 export function partnerOf(position: Position): Partner {
-  const { leader, tick, pair, beat, isRarer } = position
+  const { leader, tick, pair, reference, isRarer } = position
   const from = countBelow(leader.ticks, tick)
   const to = leader.tick > tick ? countBelow(leader.ticks, tick + 1) : Infinity
   const earlier = countInTick(pair.mine, tick)
   const place = placeOf(pair.theirs, countBefore(pair.theirs, from) + earlier, leader)
-  if (beat === null || (tick > 0 && !isRarer)) return partnerAt(position, place, to, false)
-  const beats = countInTick(beat.mine, tick)
-  const beatsBefore = countBefore(beat.theirs, from)
-  const theirBeats = countBefore(beat.theirs, Math.min(place, to, leader.ticks.length)) - beatsBefore
+  if (reference === null || (tick > 0 && !isRarer)) return partnerAt(position, place, to, false)
+  const references = countInTick(reference.mine, tick)
+  const referencesBefore = countBefore(reference.theirs, from)
+  const theirReferences =
+    countBefore(reference.theirs, Math.min(place, to, leader.ticks.length)) - referencesBefore
   const calls = earlier + 1
   // If the leader's previous call is in this batch already, its next one will be in a later batch.
   const previous =
     place === Infinity && tick === 0 ? placeOf(pair.theirs, totalOf(pair.theirs) - 1, leader) : 0
-  const isLater = theirBeats > calls || countBefore(beat.theirs, previous) >= calls
-  const isRare = beats > calls || (isLater && (isRarer || beats >= earlier))
-  const isDense = tick === 0 && Math.min(beats, theirBeats) <= calls
-  return isRare && !(isDense && hasForeignBeats(position, theirBeats - beats, Math.min(place, to)))
-    ? rarePartnerOf(position, beat, { beats, beatsBefore, from, to })
+  const isLater = theirReferences > calls || countBefore(reference.theirs, previous) >= calls
+  const isRare = references > calls || (isLater && (isRarer || references >= earlier))
+  const isDense = tick === 0 && Math.min(references, theirReferences) <= calls
+  return isRare &&
+    !(isDense && hasForeignReferences(position, theirReferences - references, Math.min(place, to)))
+    ? rarePartnerOf(position, reference, { references, referencesBefore, from, to })
     : partnerAt(position, place, to, false)
 }
 
 /**
- * Whether one process has more beats only because each accompanies a call that the other never makes, as
+ * Whether one process has more references only because each accompanies a call that the other never makes, as
  * `epoch` in a call of its own accompanies an evaluation.
  *
  * @param surplus How many more the leader has before `place`, which is Infinity if that is still to come.
  */
-function hasForeignBeats({ log, leader, hasLeaderEnded }: Position, surplus: number, place: number): boolean {
+function hasForeignReferences(
+  { log, leader, hasLeaderEnded }: Position,
+  surplus: number,
+  place: number,
+): boolean {
   const [owner, other] = surplus > 0 ? [leader, log] : [log, leader]
   const counts = owner.kinds
     .filter(({ names }) => other.kinds.every((one) => overlap(one.names, names) === 0))
@@ -166,20 +172,26 @@ function hasForeignBeats({ log, leader, hasLeaderEnded }: Position, surplus: num
   return counts.includes(Math.abs(surplus))
 }
 
-/** A rare call, as at the end of an episode, must lie between the same two beats as its partner. */
+/** A rare call, as at the end of an episode, must lie between the same two references as its partner. */
 function rarePartnerOf(
   position: Position,
-  beat: Pair,
-  { beats, beatsBefore, from, to }: Record<'beats' | 'beatsBefore' | 'from' | 'to', number>,
+  reference: Pair,
+  {
+    references,
+    referencesBefore,
+    from,
+    to,
+  }: Record<'references' | 'referencesBefore' | 'from' | 'to', number>,
 ): Partner {
   const { log, leader, tick, pair } = position
-  const start = beats === 0 ? from : placeOf(beat.theirs, beatsBefore + beats - 1, leader) + 1
+  const start =
+    references === 0 ? from : placeOf(reference.theirs, referencesBefore + references - 1, leader) + 1
   if (start === Infinity || start > to) return partnerAt(position, Infinity, to, false)
-  const end = Math.min(to, placeOf(beat.theirs, beatsBefore + beats, leader))
+  const end = Math.min(to, placeOf(reference.theirs, referencesBefore + references, leader))
   const earlier =
-    beats === 0
+    references === 0
       ? countInTick(pair.mine, tick)
-      : totalOf(pair.mine) - countBefore(pair.mine, placeOf(beat.mine, totalOf(beat.mine) - 1, log))
+      : totalOf(pair.mine) - countBefore(pair.mine, placeOf(reference.mine, totalOf(reference.mine) - 1, log))
   return partnerAt(
     position,
     placeOf(pair.theirs, countBefore(pair.theirs, start) + earlier, leader),

@@ -105,11 +105,11 @@ function waitForNewNames(question: Question, leaders: Leaders): Wait | null {
     caller.logsAlone ||= wait === null
     return wait
   }
-  const beat = caller.beatWith(pacer, kind)
+  const reference = caller.referenceWith(pacer, kind)
   const hasPassed =
     pacer.member.hasEnded ||
     pacer.log.tick > tick ||
-    (tick === 0 && beat !== null && totalOf(beat.theirs) > totalOf(beat.mine))
+    (tick === 0 && reference !== null && totalOf(reference.theirs) > totalOf(reference.mine))
   if (hasPassed) return rankOf(caller) === 1 ? null : waitFor(question, null, MATCH_SHORT_MS)
   // Most files have a name that no other rank uses.
   return waitFor(question, pacer, isAttached(question.call) ? MATCH_SHORT_MS : patienceFor(pacer))
@@ -146,14 +146,14 @@ function follow(question: Question, leader: Caller, pair: Pair): Answer | 'ended
   const { caller, call, kind, tick } = question
   if (pair.isIgnored) return 'ignored'
   if (tick === 0 && (caller.hasLost || leader.hasLost)) return withoutLeader(question)
-  const beat = isNumbered(call) ? null : caller.beatWith(leader, kind)
-  const isRarer = beat !== null && caller.seen(beat.mine) > caller.seen(pair.mine)
+  const reference = isNumbered(call) ? null : caller.referenceWith(leader, kind)
+  const isRarer = reference !== null && caller.seen(reference.mine) > caller.seen(pair.mine)
   const partner = partnerOf({
     log: caller.log,
     leader: leader.log,
     tick,
     pair,
-    beat,
+    reference,
     isRarer,
     hasLeaderEnded: leader.member.hasEnded,
   })
@@ -174,7 +174,7 @@ function follow(question: Question, leader: Caller, pair: Pair): Answer | 'ended
   return behind(question, leader, partner.isRare, isRarer)
 }
 
-/** @param isRare The leader has made the beat before this call. */
+/** @param isRare The leader has made the reference before this call. */
 function behind(question: Question, leader: Caller, isRare: boolean, isRarer: boolean): Answer | 'ended' {
   const { caller, tick } = question
   const { tick: theirTick, step: theirStep, ticks } = leader.log

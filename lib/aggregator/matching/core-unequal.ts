@@ -38,8 +38,8 @@ function reportOf(matcher: Matcher, caller: Caller, role: string): RowReport | n
     const calls: [number, number] = [totalOf(pair.theirs), totalOf(pair.mine)]
     if (calls[0] === calls[1] || kind.pinned === calls[1] || isMostlyPinned(kind)) continue
     // A rarer call has its place between the more frequent ones.
-    const beat = caller.numbersMetrics ? null : caller.beatWith(leader, kind)
-    if (beat !== null && totalOf(beat.mine) > calls[1]) continue
+    const reference = caller.numbersMetrics ? null : caller.referenceWith(leader, kind)
+    if (reference !== null && totalOf(reference.mine) > calls[1]) continue
     const metrics = [...kind.names].map(shownName)
     const ranks: [number, number] = [rankOf(leader), rankOf(caller)]
     return { kind: 'unequal-calls', ranks, calls, role, metrics, member: caller.member.index }
