@@ -9,10 +9,11 @@ import { wallMs } from '../base/clock.ts'
 import { errnoOf, messageOf } from '../base/errors.ts'
 import { RING_BYTES } from '../journal/limits.ts'
 import {
-  BATCH_BYTES, DRAIN_BUSY_MS, DRAIN_ROUND_BYTES, JOURNAL_CHECK_MS, ROUND_MS_MAX, SPOOL_AFTER_MS,
-  SPOOL_PASS_BYTES,
+  BATCH_BYTES, CHILD_WELCOME_MS, DRAIN_BUSY_MS, DRAIN_ROUND_BYTES, JOURNAL_CHECK_MS, ROUND_MS_MAX,
+  SPOOL_AFTER_MS, SPOOL_PASS_BYTES,
 } from './limits.ts'
 import type { InstanceId } from '../record/index.ts'
+import { isChild, laterOf, processGroupsOf } from './core-call-order.ts'
 import { pauseMs, worldSizeOf } from './core-pace.ts'
 import { settled, type Deaths } from './deaths.ts'
 import type { Feed } from './feed.ts'
@@ -75,11 +76,13 @@ export class Drain {
     const { uplink, feeds } = this.#options
     this.#blocked = !uplink.core.live
     this.#round = { at: now, bytes: 0, since: now - this.#round.at }
+    const groups = processGroupsOf([...feeds.values()])
     for (let moved = true; moved;) {
       moved = false
+      const later = laterOf(groups, (feed) => this.#markedAt(feed, now))
       for (const instance of uplink.core.turns()) {
         const feed = feeds.get(instance)
-        if (feed && this.attempt(feed, () => this.#turn(feed, now))) moved = true
+        if (feed && !later.has(feed) && this.attempt(feed, () => this.#turn(feed, now))) moved = true
       }
     }
   }
@@ -122,6 +125,17 @@ export class Drain {
         + `${reader?.path ?? 'its spool'}${remedy}`)
       return false
     }
+  }
+
+  /** A child that the aggregator has yet to welcome may have made calls since its start. */
+  #markedAt(feed: Feed, now: number): number | null {
+    const { core } = this.#options.uplink
+    const state = core.stateOf(feed.instance)
+    if (state === 'new' || state === 'greeted')
+      return isChild(feed) && now - feed.progressAt < CHILD_WELCOME_MS ? feed.origin.startedAt : null
+    let time: number | null = null
+    if (state === 'open') this.attempt(feed, () => (time = feed.markedAt(core.cursor(feed.instance), now), true))
+    return time
   }
 
   #turn(feed: Feed, now: number): boolean {

@@ -61,6 +61,8 @@ export class Feed implements RecordSink {
   /** When the journal was last read to its end: no second look in the same round. */
   #emptyAt = -Infinity
   #ready: Unit | null = null
+  /** Of the last call without a step in that unit, if it comes from the journal. */
+  #markedAt: number | null = null
   /** The journal holds what is due: no look at the shelf until a rewind. */
   #inJournal = false
 
@@ -138,8 +140,16 @@ export class Feed implements RecordSink {
 
   /** The unit that starts at `seq`, or null when there is none yet. */
   unit(seq: number, now: number): Unit | null {
-    if (this.#ready?.first !== seq) this.#ready = this.#make(seq, now)
+    if (this.#ready?.first !== seq) {
+      this.#markedAt = null
+      this.#ready = this.#make(seq, now)
+    }
     return this.#ready
+  }
+
+  /** When the last call without a step in the unit at `seq` was made; null if that is not known. */
+  markedAt(seq: number, now: number): number | null {
+    return this.unit(seq, now) === null ? null : this.#markedAt
   }
 
   /** Everything up to `seq` is durable at the head, in this ledger. */
@@ -229,6 +239,7 @@ export class Feed implements RecordSink {
     values: Float64Array, at: number, count: number, mark?: number,
   ): void {
     this.#builder.values(seq, layout, step, weight, time, values, at, count, mark)
+    if (mark) this.#markedAt = time
   }
 
   payload(seq: number, kind: Kind, time: number, written: Uint8Array): void {

@@ -158,3 +158,5 @@ export const [UPLOADS_AT_ONCE, FILE_NAMES_SHOWN] = [192, 5]
 export const HEAD_WARNING_MS = 30_000
 /** A version waits this long (ms) for the records of child processes that have exited before its call. */
 export const EXITED_CHILDREN_MS = 10_000
+/** A parent's calls without a step wait at most this long (ms) until a new child of it is welcomed. */
+export const CHILD_WELCOME_MS = 2000

@@ -11,6 +11,8 @@ import { QUIET_INTERVAL_MS, SCAN_INTERVAL_MS } from './limits.ts'
 export class ScanSchedule {
   /** Nothing but logging has happened for QUIET_AFTER_MS, as of the last `isDue`. */
   isQuiet = false
+  /** A process has added or removed a file since the `isDue` before the last. */
+  hasChanged = false
   readonly #shm: string
   #modifiedAt = NaN
   #busyAt = Infinity
@@ -29,7 +31,8 @@ export class ScanSchedule {
   isDue(now: number, scannedAt: number, isBusy: boolean): boolean {
     const before = this.#modifiedAt
     this.#modifiedAt = modifiedAt(this.#shm)
-    if (isBusy || this.#modifiedAt !== before) this.#busyAt = now
+    this.hasChanged = this.#modifiedAt !== before
+    if (isBusy || this.hasChanged) this.#busyAt = now
     this.isQuiet = now - this.#busyAt >= QUIET_AFTER_MS
     return now - scannedAt >= (this.isQuiet ? QUIET_INTERVAL_MS : SCAN_INTERVAL_MS)
   }

@@ -322,6 +322,8 @@ export class Shift {
   #round(now: number): 'stay' | 'done' | 'left' {
     const isScanDue = this.#scans.isDue(now, this.#lookAt, this.#isBusy())
     const { isQuiet } = this.#scans
+    // A child that has come and gone must be known before its parent's later calls are sent.
+    if (!isScanDue && this.#scans.hasChanged) this.#takeIn(true)
     if (isScanDue) this.#look(now, isQuiet)
     else this.#uplink.tick(now, isQuiet)
     // Whoever wrote its end record is about to go; a run's end waits for this.

@@ -30,6 +30,8 @@ interface HeadOptions {
 export class MiniHead {
   readonly books: Map<string, Book>
   readonly frames: string[] = []
+  /** Of all instances, in the order in which they arrived. */
+  readonly arrivals: Batch[] = []
   /** Takes frames and answers nothing, as a stopped process would. */
   mute = false
   /** Keeps batches and acknowledges none, as with a slow disk. */
@@ -101,6 +103,7 @@ export class MiniHead {
       reply('WELCOME', welcome)
     } else if (frame.type === 'BATCH') {
       const batch = decodeBatch(Uint8Array.from(frame.body))
+      this.arrivals.push(batch)
       this.#admit(batch.instance, batch.firstSeq, batch.lastSeq, (book) => book.batches.push(batch), reply)
     } else if (frame.type === 'SKIP') {
       const skip = frame.body

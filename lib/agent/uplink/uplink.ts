@@ -24,6 +24,7 @@ import type { OpenRanks } from '../core-exit.ts'
 import { heartbeatMs, worldSizeOf } from '../core-pace.ts'
 import type { Target } from '../discovery/core-seek.ts'
 import { UplinkCore, type UplinkEffect, type UplinkEvent } from './core-uplink.ts'
+import { isChild } from '../core-call-order.ts'
 import type { Feed } from '../feed.ts'
 import { isStandby, markConflict } from '../../journal/index.ts'
 import type { Notes } from '../notes.ts'
@@ -123,7 +124,9 @@ export class Uplink {
 
   found(feed: Feed, dead: boolean): void {
     this.openRanks = null
-    const { instance, origin: { role, rank, pool, startedAt } } = feed
+    const { instance, origin: { role, rank, pool, parent = '' } } = feed
+    // A child waits for the predecessors of its parent, but not for the end of that parent or of a sibling.
+    const { startedAt } = (isChild(feed) && this.#options.feeds.get(parent) || feed).origin
     // A pool process or standby journal succeeds nobody, so it need not wait for the end of an earlier one.
     const hasRank = role === 'worker' && pool !== true && !isStandby(feed.reader?.path ?? '')
     this.#do({ type: 'found', instance, rank: hasRank ? rank : -1, startedAt, dead })
