@@ -109,3 +109,10 @@ test.for([
   expect(play(ranks, { seed: 0, hasClock: false }).queues.reports(0)).toMatchObject(calls ? [report] : [])
   expect(play(ranks, { seed: 0, hasClock: true }).queues.reports(0)).toEqual([])
 })
+
+test('without a clock, the end of a wandb job whose tasks share no name reports the counts', () => {
+  const ranks = callsOf(FURTHER_JOBS['tasks share no name']!, 'wandb')
+  expect(play(ranks, { seed: 0, hasClock: false }).queues.reports(0)).toMatchObject([
+    { kind: 'unequal-calls' },
+  ])
+})
