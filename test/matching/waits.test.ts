@@ -119,8 +119,13 @@ test.for<[string, number, (first: Worker, second: Worker) => unknown]>([
   ['other names', MATCH_DOUBT_MS, (first) => log(first, 'lr')],
   [
     'nothing while the clock ticks',
-    MATCH_SHORT_MS,
+    MATCH_START_MS,
     (_, second) => second.call({ values: { n: 1 }, step: 0, tick: 2 }),
+  ],
+  [
+    'other names while the clock ticks',
+    MATCH_SHORT_MS,
+    (first, second) => [log(first, 'lr'), second.call({ values: { n: 1 }, step: 0, tick: 2 })],
   ],
 ])('if rank 0 logs %s, the first call of another rank waits %i ms, and keeps its steps', ([, ms, act]) => {
   const cluster = new Cluster(2)

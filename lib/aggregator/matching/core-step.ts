@@ -117,10 +117,11 @@ function waitForNewNames(question: Question, leaders: Leaders): Wait | null {
 
 /** For a process that has matched no call so far. Until this wait ends, live charts lack its values. */
 function firstWaitMs({ caller, tick, isComplete }: Question, leaders: Leaders): number {
-  // The clock cannot advance without the lower ranks, so they have passed this call.
-  if (caller.logsAlone || caller.seenTick > tick + 1) return MATCH_SHORT_MS
+  const isHeard = leaders.hasFirstRankLogged(caller)
+  // The clock cannot advance without rank 0, so it has passed this call. But a silent one may be cut off.
+  if (caller.logsAlone || (isHeard && caller.seenTick > tick + 1)) return MATCH_SHORT_MS
   if (isComplete) return MATCH_LONG_MS
-  return leaders.hasFirstRankLogged(caller) ? MATCH_DOUBT_MS : MATCH_START_MS
+  return isHeard ? MATCH_DOUBT_MS : MATCH_START_MS
 }
 
 /** The leader has ended, and this process is the lowest that goes on. */
