@@ -25,3 +25,10 @@ export const JSONL_BATCH_BYTES = MiB
 export const WEBHOOK_BODY_BYTES_MAX = MiB
 /** Fields of one protobuf message, and elements of one tensor. Each takes far more memory than its bytes. */
 export const PROTO_FIELDS_MAX = 1_000_000
+/** Pause (ms) after a failed send, doubling between the bounds, jittered. */
+export const OUTBOX_RETRY_MS_MIN = 500
+export const OUTBOX_RETRY_MS_MAX = 60_000
+/** A key or an address that is refused is tried once more after this (ms), and then as seldom as it says. */
+export const OUTBOX_AGAIN_MS = 3000
+/** A server that asks for a longer pause (ms) is asked again after this: its clock or ours may be wrong. */
+export const OUTBOX_RETRY_AFTER_MS_MAX = 3_600_000

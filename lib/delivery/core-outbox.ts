@@ -21,7 +21,7 @@ import {
 import {
   cap, capMs, fit, freeOf, isRow, leadsOf, shortened, valuesOf, type Fit, type Part, type Row,
 } from './core-downsample.ts'
-import { Retry } from './core-retry.ts'
+import { Retry } from '../backend/core-retry.ts'
 
 export type { Part }
 

@@ -10,13 +10,6 @@ export const END_POLL_MS = 20
 export const END_LOOK_MS = 500
 /** Opening, one send, or the end of a backend may take this long (ms); then it counts as hanging. */
 export const OUTBOX_SEND_MS = 30_000
-/** Pause (ms) after a failed send, doubling between the bounds, jittered. */
-export const OUTBOX_RETRY_MS_MIN = 500
-export const OUTBOX_RETRY_MS_MAX = 60_000
-/** A key or an address that is refused is tried once more after this (ms), and then as seldom as it says. */
-export const OUTBOX_AGAIN_MS = 3000
-/** A server that asks for a longer pause (ms) is asked again after this: its clock or ours may be wrong. */
-export const OUTBOX_RETRY_AFTER_MS_MAX = 3_600_000
 /**
  * More than a backend can take is thinned when it has waited this long (ms), so that there is something to
  * choose from. What it can send in OUTBOX_LAG_MS, or in that part of the time in which it was logged, is not

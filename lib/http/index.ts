@@ -6,7 +6,7 @@
  * Invariants: every call ends, whatever is in the way, an upload when nothing of it moves; the proxy is the
  * one that `requests` and curl would take; no secret is in an answer's `text`, a message or the log.
  * It does not decide when to call again: a backend says what an answer means (backend/core-outcome.ts), and
- * delivery/core-retry.ts when its turn is.
+ * backend/core-retry.ts when its turn is.
  */
 import { gzip } from 'node:zlib'
 import { createHash } from 'node:crypto'

@@ -3,8 +3,9 @@ import { describe, expect, test } from 'vitest'
 import type { Outcome } from '../../lib/backend/index.ts'
 import { Outbox, type OutboxEffect, type OutboxEvent } from '../../lib/delivery/core-outbox.ts'
 import {
-  OUTBOX_RETRY_AFTER_MS_MAX, OUTBOX_RETRY_MS_MAX, OUTBOX_RETRY_MS_MIN, OUTBOX_SEND_MS,
-} from '../../lib/delivery/limits.ts'
+  OUTBOX_RETRY_AFTER_MS_MAX, OUTBOX_RETRY_MS_MAX, OUTBOX_RETRY_MS_MIN,
+} from '../../lib/backend/limits.ts'
+import { OUTBOX_SEND_MS } from '../../lib/delivery/limits.ts'
 import { newStanding } from '../../lib/state/accounting/delivered.ts'
 import {
   CAN, firsts, figuresOf, pack, partOf, play, pointsOf, rowsOf, step, wholeRowsOf, World,

@@ -4,7 +4,8 @@ import { expect } from 'vitest'
 import type { Outcome } from '../../lib/backend/index.ts'
 import type { Figures } from '../../lib/delivery/core-downsample.ts'
 import { Outbox, type OutboxEffect, type OutboxEvent, type Part } from '../../lib/delivery/core-outbox.ts'
-import { OUTBOX_RETRY_MS_MAX, OUTBOX_SEND_MS } from '../../lib/delivery/limits.ts'
+import { OUTBOX_RETRY_MS_MAX } from '../../lib/backend/limits.ts'
+import { OUTBOX_SEND_MS } from '../../lib/delivery/limits.ts'
 import {
   applyNote, newStanding, type OutboxNote, type Standing,
 } from '../../lib/state/accounting/delivered.ts'

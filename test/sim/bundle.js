@@ -36,9 +36,8 @@ const SHORTER = {
     MATCH_LONG_MS: 40_000,
   },
   'lib/base/limits.ts': { JOIN_TIMEOUT_MS: 15_000 },
-  'lib/delivery/limits.ts': {
-    END_POLL_MS: 100, OUTBOX_SEND_MS: 8000, OUTBOX_STALL_MS: 6000, OUTBOX_RETRY_MS_MAX: 6000,
-  },
+  'lib/delivery/limits.ts': { END_POLL_MS: 100, OUTBOX_SEND_MS: 8000, OUTBOX_STALL_MS: 6000 },
+  'lib/backend/limits.ts': { OUTBOX_RETRY_MS_MAX: 6000 },
 }
 
 /** Gives a job of any size the intervals of 16,384 ranks. */

@@ -341,7 +341,7 @@ export const MUTATIONS: readonly Mutation[] = [
     laws: ['no process dies by itself', TRACKER, LIVE], knobs: [...TRACKED, 'disk-fails'],
   },
   {
-    what: 'a pause that the server asked for is cut short', file: 'lib/delivery/core-retry.ts',
+    what: 'a pause that the server asked for is cut short', file: 'lib/backend/core-retry.ts',
     find: 'this.askedUntil = now + Math.min(afterMs ?? 0, OUTBOX_RETRY_AFTER_MS_MAX)',
     replace: 'this.askedUntil = now',
     laws: ['a pause that was asked for'], knobs: TRACKED,

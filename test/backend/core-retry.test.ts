@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { Outcome } from '../../lib/backend/port.ts'
-import { Retry } from '../../lib/delivery/core-retry.ts'
-import { OUTBOX_AGAIN_MS } from '../../lib/delivery/limits.ts'
+import { Retry } from '../../lib/backend/core-retry.ts'
+import { OUTBOX_AGAIN_MS } from '../../lib/backend/limits.ts'
 import { HTTP_MEND_MS } from '../../lib/http/limits.ts'
 
 test('a key that is refused is tried once more soon, and then only a person can help', () => {

@@ -1,12 +1,8 @@
 /** When a backend may be called again, after calls that failed or that it put off. Pure; times are ms. */
-import type { Outcome } from '../backend/port.ts'
+import type { Outcome } from './port.ts'
 import {
-  OUTBOX_AGAIN_MS, OUTBOX_END_SPARE_MS, OUTBOX_RETRY_AFTER_MS_MAX, OUTBOX_RETRY_MS_MAX, OUTBOX_RETRY_MS_MIN,
+  OUTBOX_AGAIN_MS, OUTBOX_RETRY_AFTER_MS_MAX, OUTBOX_RETRY_MS_MAX, OUTBOX_RETRY_MS_MIN,
 } from './limits.ts'
-
-/** How long (ms) the end of a run may wait for backends, when others wait so long for the end. */
-export const outboxEndMs = (exitTimeoutMs: number): number =>
-  Math.max(exitTimeoutMs / 2, exitTimeoutMs - OUTBOX_END_SPARE_MS)
 
 export class Retry {
   private readonly random: () => number
@@ -26,6 +22,15 @@ export class Retry {
 
   mayCall(now: number): boolean {
     return now >= this.retryAt
+  }
+
+  pauseMs(now: number): number {
+    return Math.max(0, this.retryAt - now)
+  }
+
+  /** What is left of the pause that the server has asked for. */
+  askedMs(now: number): number {
+    return Math.max(0, this.askedUntil - now)
   }
 
   /** Whether server or budget want it to wait. */
