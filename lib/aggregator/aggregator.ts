@@ -64,6 +64,8 @@ export async function serveRun(options: AggregatorOptions, election: Served): Pr
     return await Promise.race([live(), acquired.lifetime.exitStatus])
   } finally {
     release(acquired)
+    // After the release, so that a long upload delays no later job.
+    await acquired.outboxes?.background()
   }
 }
 

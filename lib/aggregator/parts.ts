@@ -47,13 +47,14 @@ export class Parts {
     const { run, dir, state, clock, committer, report, uploader } = context
     const { diagnosis = true, onHang = 'report', endMs } = options
     // `sync` and a relay have no job to abort.
-    const onNan = options.closing || options.time != null ? 'report' : (options.onNan ?? 'report')
+    const hasJob = !options.closing && options.time == null
+    const onNan = hasJob ? (options.onNan ?? 'report') : 'report'
     const history: Notice[] = []
     const uploaded = (): number => Math.max(0, context.files.progressAt)
     this.#context = context
     this.versions = new Versions({ ...context, endMs, isSync: options.closing, uploaded })
     this.answers = new Answers(context, this.versions)
-    this.stops = new Stops(context)
+    this.stops = new Stops(context, hasJob)
     this.rewinder = rewinder(context, history)
     // A relay's copy of a run gets a fork's history, and matched calls, from the topic.
     if (options.time == null) {

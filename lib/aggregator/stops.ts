@@ -3,6 +3,7 @@ import { existsSync, rmSync } from 'node:fs'
 import { flushMsOf } from '../base/cadence.ts'
 import { monotonicMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
+import type { Notice } from '../journal/notices.ts'
 import { writeJson } from '../ledger/json-file.ts'
 import { readersOf } from '../ledger/run-directory.ts'
 import { ledgerPath } from '../ledger/run-paths.ts'
@@ -13,10 +14,12 @@ import { REQUESTS_POLL_MS, STOP_REQUEST_POLL_MS } from './limits.ts'
 import type { Part } from './part.ts'
 import type { PartsContext } from './parts-context.ts'
 
-type Options = Pick<PartsContext, 'dir' | 'state' | 'meeting' | 'clock' | 'report'>
+type Options = Pick<PartsContext, 'dir' | 'state' | 'meeting' | 'clock' | 'report' | 'outboxes' | 'lifetime'>
 
 export class Stops implements Part {
+  readonly notices: Notice[] = []
   readonly #options: Options
+  readonly #hasJob: boolean
   /** By instance. */
   readonly #marks = new Map<string, number>()
   #checkedAt = -Infinity
@@ -24,9 +27,13 @@ export class Stops implements Part {
   #isInUse = false
   /** A `rankzero stop`, and the ranks that lived when it came. Its file stays until it is answered. */
   #request: { at: number; workers: Set<string>; confirmers: Set<string> } | null = null
+  /** The backend whose tracker has made that request too, or alone. */
+  #requester: string | undefined
 
-  constructor(options: Options) {
+  /** @param hasJob False for `sync` and a relay, which cannot pass a tracker's request on. */
+  constructor(options: Options, hasJob: boolean) {
     this.#options = options
+    this.#hasJob = hasJob
     // Before any process joins, so that a file that an earlier job has left reaches none of this one.
     this.#checkForRequest()
   }
@@ -60,6 +67,8 @@ export class Stops implements Part {
       for (const [instance, mark] of marksOfRequests(state, meeting)) this.#marks.set(instance, mark)
     }
     if (this.#request === null) this.#checkForRequest(REQUESTS_POLL_MS)
+    if (this.#hasJob) this.#requester ??= this.#options.outboxes.takeStopRequests()[0]
+    if (this.#request === null && this.#requester !== undefined) this.#open()
     if (this.#request === null) return
     const { at, workers } = this.#request
     const confirmers = new Set(stoppableWorkers(state).filter((instance) => workers.has(instance)))
@@ -76,18 +85,36 @@ export class Stops implements Part {
 
   /** Whether it has found one. It does not look if the last check is younger than `restMs`. */
   #checkForRequest(restMs = 0): boolean {
-    const [{ dir, state }, now] = [this.#options, monotonicMs()]
+    const [{ dir }, now] = [this.#options, monotonicMs()]
     if (now - this.#checkedAt < restMs) return false
     this.#checkedAt = now
     if (!existsSync(requestPath(dir, 'stop'))) return false
-    this.#request = { at: now, workers: new Set(liveWorkers(state)), confirmers: new Set() }
+    this.#open()
     return true
+  }
+
+  #open(): void {
+    const workers = new Set(liveWorkers(this.#options.state))
+    this.#request = { at: monotonicMs(), workers, confirmers: new Set() }
+  }
+
+  /** Nobody reads the answer to a tracker's request, so it goes to the job's stderr. */
+  #announce({ at, isDelivered }: StopAnswer): void {
+    if (this.#requester === undefined) return
+    const result = isDelivered
+      ? 'so should_stop() now returns true'
+      : 'but no live rank has called should_stop(), so the job continues; signal the job to stop it'
+    const line = `backend ${this.#requester}: the run was stopped in the tracker, ${result}`
+    this.#requester = undefined
+    this.notices.push({ id: `stop:${at}`, line })
+    this.#options.lifetime.emit('deliveryChanged')
   }
 
   #answer(isDelivered: boolean): void {
     const { dir, clock, report } = this.#options
     const answer: StopAnswer = { at: clock(), isDelivered }
     this.#request = null
+    this.#announce(answer)
     try {
       rmSync(requestPath(dir, 'stop'), { force: true })
       writeJson(answerPath(dir, 'stop'), answer, { mode: readersOf(ledgerPath(dir)) })

@@ -77,6 +77,10 @@ export interface Backend {
   leave?(status: string): Promise<void>
   /** This process goes: nothing more is sent. What was not ended stays open for whoever comes next. */
   close?(): void
+  /** Uploads that `leave` has let continue. They use neither the ledger nor a lock, and never reject. */
+  background?(): Promise<void> | undefined
+  /** True once for each time that somebody has asked the tracker to stop the job. */
+  takeStopRequest?(): boolean
 }
 
 export interface Frontier {

@@ -132,6 +132,10 @@ const OF_WANDB = {
     env: ['WANDB_PROJECT'], initial: null, shown: 'uncategorized',
     help: 'W&B project for runs that have no project set',
   }),
+  wandbRecreate: flag({
+    env: ['RANKZERO_WANDB_RECREATE'], initial: false,
+    help: 'send a run that was deleted in W&B again, under a new ID',
+  }),
   wandbUpload: choice('live', 'end')({
     env: ['RANKZERO_WANDB_UPLOAD'], initial: 'live',
     help: 'send a new run to W&B while it trains (live), or with `wandb sync` when it ends (end)',

@@ -111,6 +111,16 @@ export class Outboxes {
     return this.senders.some(({ backend }) => this.frontiers.get(backend)?.isInRound ?? true)
   }
 
+  /** The names of the backends at which somebody has asked, since the last call, to stop the job. */
+  takeStopRequests(): string[] {
+    return this.backends.filter((backend) => backend.takeStopRequest?.()).map(({ name }) => name)
+  }
+
+  /** Resolves when the uploads that have outlasted the run are over. */
+  async background(): Promise<void> {
+    for (const backend of this.backends) await backend.background?.()
+  }
+
   /** Checks the configuration of all backends in the background. */
   preflight(project: string): void {
     for (const backend of this.backends) {

@@ -102,3 +102,10 @@ export function skewOf(headers: Answer['headers'], from: number, to: number): nu
 export const skewText = (skewMs: number): string =>
   `the server's clock is ${Math.round(Math.abs(skewMs) / 1000)} s ${skewMs > 0 ? 'ahead of' : 'behind'} the `
     + 'local clock, which is used for all timestamps: synchronize both with ntp or chrony'
+
+/** How long (ms) until the server's quota allows another request, by its `RateLimit-*` headers; else 0. */
+export function quotaPauseOf({ headers }: Answer): number {
+  const remaining = Number.parseFloat(headers['ratelimit-remaining'] ?? '')
+  const seconds = Number.parseFloat(headers['ratelimit-reset'] ?? '')
+  return remaining < 1 && seconds > 0 ? Math.ceil(seconds * 1000) : 0
+}

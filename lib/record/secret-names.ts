@@ -124,9 +124,20 @@ export function isSecretValue(text: string, evidence: Evidence): boolean {
   return isOpaque && /^[\w+=-]{20,}$/.test(value) && (value.match(/[a-z]\d*[A-Z]/g)?.length ?? 0) >= 4
 }
 
+/** The values in a JSON object of HTTP headers, each also without a scheme such as `Bearer`. */
+export function headerValuesIn(json: string): string[] {
+  try {
+    const values = Object.values(JSON.parse(json) as object).filter((value) => typeof value === 'string')
+    return values.flatMap((value) => [value, value.replace(/^\S+ +/, '')])
+  } catch {
+    return []
+  }
+}
+
 /** The credentials in an environment that are distinctive enough to be recognized without their names. */
 export function secretsOf(env: Readonly<Record<string, string | undefined>>): string[] {
   const values = Object.entries(env).flatMap(([name, value = '']) => {
+    if (name.endsWith('_HTTP_HEADERS')) return headerValuesIn(value).filter(isDistinctive)
     const stem = name.replace(ENDS_IN_VARIANT, '')
     const isSecret = evidenceFor(stem) <= Evidence.cryptic && isSecretValue(value, Evidence.long)
     return isSecret && isDistinctive(value) && !/^\/|\.[a-z]{2,8}$/.test(value) ? [value] : []

@@ -188,7 +188,7 @@ describe('the safety net', () => {
     job.server.fault = (request) =>
       isMeant(request) ? (answers.length > 1 ? answers.shift() : answers[0]) : null
     await train(job, 0, 10)
-    await job.ticks(4, 30_000)
+    await job.ticks(6, 30_000)
     return job
   }
   const isUpsert = ({ operation }: Request): boolean => operation === 'UpsertBucket'

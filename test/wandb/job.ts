@@ -48,6 +48,8 @@ export class Job {
   ranks: Sender[] = []
   /** Overrides fields of the status that the backend is told. */
   facts: Partial<RunStatus> = {}
+  /** RANKZERO_WANDB_RECREATE, for the next aggregator. */
+  recreates = false
   #backend!: Backend
   #outboxes!: Outboxes
   #state = 'live'
@@ -71,6 +73,10 @@ export class Job {
       clock.mockRestore()
       vi.unstubAllEnvs()
     })
+  }
+
+  get outboxes(): Outboxes {
+    return this.#outboxes
   }
 
   get dir(): string {
@@ -101,7 +107,7 @@ export class Job {
       }
       return client
     }
-    const access = { key: { value: API_KEY }, server: this.server.url, connect }
+    const access = { key: { value: API_KEY }, server: this.server.url, connect, recreates: this.recreates }
     this.#backend = wandbBackend(this.place, join(this.root, 'run'), access)
     this.#outboxes = new Outboxes([this.#backend], {
       ledger,

@@ -23,12 +23,14 @@ const FILES = {
  * @property {string} path
  * @property {Record<string, any>} body Empty for an upload.
  * @property {number} bytes
+ * @property {import('node:http').IncomingHttpHeaders} headers
  *
  * @typedef {object} Fault
  * @property {number} status 0 drops the connection.
  * @property {boolean} [isStored] The request takes effect first.
  * @property {number} [retryAfter] Seconds.
  * @property {object} [body]
+ * @property {Record<string, string>} [headers]
  */
 
 /**
@@ -51,6 +53,10 @@ export class FakeRun {
   /** @type {Set<string>} */
   announced = new Set()
   states = ['running']
+  /** The flag of the Stop button. */
+  stopped = false
+  /** @type {Record<string, any>[]} */
+  alerts = []
   /** @type {number | null} */
   exitcode = null
   /** @type {string[]} Requests that left a gap, or gave an offset another line. */
@@ -133,7 +139,7 @@ export class FakeRun {
       eventsTail: tail(FILES.events),
       summaryMetrics: this.lines[FILES.summary][0] ?? '{}',
       wandbConfig: JSON.stringify({ t: this.config['_wandb']?.t }),
-      stopped: false,
+      stopped: this.stopped,
     }
   }
 }
@@ -146,6 +152,10 @@ export class FakeWandb {
   requests = []
   /** @type {(request: Request) => Fault | null | undefined} Asked for each request. */
   fault = () => null
+  /** @type {(request: Request) => Promise<unknown> | undefined} Awaited before a request takes effect. */
+  delay = () => undefined
+  /** @type {Set<string>} IDs that cannot be used again. */
+  #deleted = new Set()
   #http = createServer((request, response) => {
     // A killed client leaves half a request.
     this.#serve(request, response).catch(() => response.destroy())
@@ -175,6 +185,12 @@ export class FakeWandb {
     return this.runs[0]
   }
 
+  /** Deletes the only run, as its owner can in the web app. */
+  deleteRun() {
+    this.#deleted.add(this.run.name)
+    this.runs = []
+  }
+
   close() {
     this.#http.close()
     this.#http.closeAllConnections()
@@ -187,18 +203,27 @@ export class FakeWandb {
     const body = isUpload ? {} : JSON.parse(data.toString() || '{}')
     const named = /(?:query|mutation)\s+(\w+)/.exec(body.query ?? '')?.[1]
     const operation = isUpload ? 'upload' : (named ?? incoming.url.split('/').at(-1))
-    const request = { operation, path: incoming.url, body, bytes: data.length }
+    const request = { operation, path: incoming.url, body, bytes: data.length, headers: incoming.headers }
     this.requests.push(request)
+    await this.delay(request)
+    if (response.destroyed) return undefined
     const isDenied = !isUpload && incoming.headers.authorization !== LOGIN
-    const fault = isDenied ? { status: 401 } : this.fault(request)
+    const fault = isDenied ? { status: 401 } : (this.fault(request) ?? this.#conflict(request))
     const answer = !fault || fault.isStored ? this.#carryOut(request, data) : null
     if (fault?.status === 0) return response.destroy()
     response.writeHead(fault?.status ?? (answer ? 200 : 404), {
       'content-type': 'application/json',
       ...(fault?.retryAfter !== undefined && { 'retry-after': fault.retryAfter }),
+      ...fault?.headers,
     })
     const error = fault?.body ?? { errors: [{ message: fault ? 'an injected fault' : 'not found' }] }
     return response.end(JSON.stringify(fault || !answer ? error : answer))
+  }
+
+  #conflict({ operation, body }) {
+    if (operation !== 'UpsertBucket' || !this.#deleted.has(body.variables.name)) return null
+    const message = `run ${body.variables.name} was previously created and deleted; try a new run id`
+    return { status: 409, body: { errors: [{ message }] } }
   }
 
   #find(project, name) {
@@ -216,7 +241,7 @@ export class FakeWandb {
     if (run === undefined) return null
     if (operation === 'upload') run.files.set(file, data)
     else run.stream(body)
-    return { exitcode: null, limits: {} }
+    return { exitcode: null, limits: {}, stopped: run.stopped }
   }
 
   #graphql(operation, variables) {
@@ -234,6 +259,9 @@ export class FakeWandb {
       }
       case 'RunStoppedStatus':
         return { project: { run: { stopped: false } } }
+      case 'NotifyScriptableRunAlert':
+        this.#find(variables.projectName, variables.runName).alerts.push(variables)
+        return { notifyScriptableRunAlert: { success: true } }
       case 'CreateRunFiles': {
         const urlOf = (file) =>
           `${this.url}/upload/${[ENTITY, project, run, file].map(encodeURIComponent).join('/')}`

@@ -9,8 +9,8 @@ import type { Content } from '../../artifact/index.ts'
 import type { Key } from '../../config/keys.ts'
 import type { Answer, Failure } from '../../http/core-answer.ts'
 import { HttpClient, type Connect, type HttpRequest } from '../../http/index.ts'
-import { HTTP_RATE_MIN, HTTP_UNSENT_BYTES_MAX } from '../../http/limits.ts'
 import type { Credentials } from '../../http/login.ts'
+import { SentBytes } from '../../http/sent-bytes.ts'
 import { COMET_SPARE_CALLS } from './limits.ts'
 import type { Budget } from '../core-budget.ts'
 import { isDenied } from './core-answer.ts'
@@ -53,8 +53,7 @@ const credentialsOf = ({ apiKey, header }: CometLogin): Credentials => ({
 export class Http {
   readonly client: HttpClient
   /** Of files, and how many of them may have been in buffers when last looked at. */
-  private written = 0
-  private unsent = { bytes: 0, at: 0 }
+  private readonly sent = new SentBytes()
   private readonly options: HttpOptions
   private apiKey: string
 
@@ -74,12 +73,7 @@ export class Http {
 
   /** Of files: as far as they have left this machine, on a line that is as slow as one may be. */
   get sentBytes(): number {
-    return Math.floor(this.written - this.unsentBytes())
-  }
-
-  private unsentBytes(): number {
-    const { bytes, at } = this.unsent
-    return Math.max(0, bytes - (monotonicMs() - at) * HTTP_RATE_MIN)
+    return this.sent.total
   }
 
   /** `urgent`: does not wait for the budget, others do then. */
@@ -92,7 +86,7 @@ export class Http {
       if (waitMs > 0) return { waitMs }
     }
     const got = await this.client.call(this.asCall(request), signal)
-    if (request.form !== undefined) this.unsent.bytes = 0
+    if (request.form !== undefined) this.sent.settle()
     return got
   }
 
@@ -108,17 +102,8 @@ export class Http {
       ...bytesMax === undefined ? {} : { bytesMax }, isBatch: kind === 'metric' || kind === 'output',
     }
     if (form === undefined) return call
-    const { boundary, ...upload } = formOf(form, (content) => this.contentOf(content))
+    const { boundary, ...upload } = formOf(form, (content) => this.sent.count(this.options.contentOf!(content)))
     return { ...call, upload, headers: { 'content-type': `multipart/form-data; boundary=${boundary}` } }
-  }
-
-  private async* contentOf(content: Content): AsyncGenerator<Uint8Array> {
-    for await (const part of this.options.contentOf!(content)) {
-      yield part
-      this.written += part.length
-      const bytes = Math.min(HTTP_UNSENT_BYTES_MAX, this.unsentBytes() + part.length)
-      this.unsent = { bytes, at: monotonicMs() }
-    }
   }
 }
 

@@ -6,7 +6,7 @@ import type { BackendCheck, BackendPlace, Finding } from '../port.ts'
 import { said as saidText } from '../core-outcome.ts'
 import { givenProject, givenTags, projectOf } from './core-facts.ts'
 import { renamingText } from './core-names.ts'
-import { loginOf, programOf, reach, SERVER, whyOffline, type WandbAccess } from './login.ts'
+import { loginOf, programOf, reach, SERVER, unsupportedText, whyOffline, type WandbAccess } from './login.ts'
 
 /** What delivery needs. Live delivery works without the wandb command. */
 export async function checkWandb(
@@ -37,6 +37,8 @@ export async function checkWandb(
   for (const { level, what, remedy } of ofLogin) found(level, what, remedy)
   const renaming = renamingText(givenProject(project, place), givenTags(place))
   if (renaming !== '') found('warning', renaming, 'choose names that W&B accepts')
+  const unsupported = upload === 'live' ? unsupportedText(process.env) : ''
+  if (unsupported !== '') found('warning', unsupported, 'set RANKZERO_WANDB_UPLOAD=end, or unset them')
   const facts = {
     server, proxy: proxy ?? 'none', entity: place['entity'] || null, project: projectOf(project, place),
     upload, program, version,

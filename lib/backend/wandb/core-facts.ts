@@ -6,7 +6,7 @@
 import { uniqueAxisNames, uniqueNames } from '../../record/role-names.ts'
 import type { ParamStatus, RunStatus } from '../../record/run-status.ts'
 import type { BackendPlace } from '../port.ts'
-import { validProject, validTag } from './core-names.ts'
+import { validGroup, validJobType, validProject, validTag } from './core-names.ts'
 import { scriptOf } from './core-program.ts'
 import {
   exitRecord, item, preemptingRecord, type Environment, type RunFacts,
@@ -31,6 +31,8 @@ export const runPathOf = (
 /** The wandb drop-in and the importer store `job_type` among the run's other facts. */
 const isJobType = ({ key, value }: ParamStatus): boolean => key === 'job_type' && typeof value === 'string'
 
+export const jobTypeOf = ({ others }: RunStatus): string => String(others?.find(isJobType)?.value ?? '')
+
 /** As W&B's package has it: `id` may be in its addresses, and is the last part of the directory's name. */
 export function runFactsOf(picture: RunStatus, place: BackendPlace): RunFacts {
   const { run, key, ranks, status, project, name, group = '', notes = '', provenance = {} } = picture
@@ -44,8 +46,8 @@ export function runFactsOf(picture: RunStatus, place: BackendPlace): RunFacts {
   if (!config.has('rankzero')) config.set('rankzero', jsonOf(ours))
   return {
     id: place['id'] ?? '', entity: place['entity'] ?? '',
-    project: projectOf(project, place), name, group, notes,
-    jobType: String(picture.others?.find(isJobType)?.value ?? ''),
+    project: projectOf(project, place), name, group: validGroup(group), notes,
+    jobType: validJobType(jobTypeOf(picture)),
     tags: [...new Set(givenTags(place, picture.tags).map(validTag))],
     host: picture.host, startedAt: Number(place['at']), config, remote: provenance.remote ?? '',
     commit: provenance.commit ?? '',

@@ -8,7 +8,7 @@ import { TOKEN_FILE, whyOffline, type WandbAccess } from './login.ts'
 import { storedSetting } from './stored.ts'
 
 const wandbAccessOf = ({ keys, settings, connect }: Tools): WandbAccess =>
-  ({ key: keys.wandbApiKey, server: serverOf(settings.wandbUrl), connect })
+  ({ key: keys.wandbApiKey, server: serverOf(settings.wandbUrl), connect, recreates: settings.wandbRecreate })
 
 /** `wandb login --host` stores the server in the settings file. */
 function serverOf(given: string | null): string | null {

@@ -21,7 +21,6 @@ const OF_NAME = ['ENAMETOOLONG', 'EEXIST', 'EISDIR', 'ERR_FS_EISDIR', 'ENOTDIR']
  * file. A reference is told with the end.
  */
 export class WandbFiles implements AssetSink {
-  sentBytes = 0
   private readonly run: WandbRun
   private readonly place: BackendPlace
   /** Of the store: the directory above that of the run. */
@@ -31,6 +30,10 @@ export class WandbFiles implements AssetSink {
     this.run = run
     this.place = place
     this.parent = parent
+  }
+
+  get sentBytes(): number {
+    return this.run.client?.sentBytes ?? 0
   }
 
   open(): Promise<Outcome> {

@@ -69,9 +69,11 @@ export function wandbBackend(place: BackendPlace, runDir: string, access: WandbA
       return true
     },
     use: () => ({
-      fault: run.fault, warning: [assets.warning, run.warning].filter(Boolean).join('; '), calls: null,
-      link: run.link, problem: run.problem, notice: run.notice,
+      fault: run.fault, warning: joined(assets.warning, run.warning, run.client?.warning),
+      calls: run.client?.calls ?? null, link: run.link, problem: run.problem,
+      notice: joined(run.notice, run.client?.notice),
     }),
+    takeStopRequest: () => run.client?.takeStopRequest() ?? false,
     rows: {
       ...writerOf(run, can, 'rows', steps, (row) => {
         const points = pointsOf(row, choice)
@@ -92,8 +94,11 @@ export function wandbBackend(place: BackendPlace, runDir: string, access: WandbA
     ...isLive && { passed: (frontier) => run.passed(frontier) },
     leave: (status) => run.leave(status),
     close: () => run.close(),
+    background: () => run.client?.background,
   }
 }
+
+const joined = (...texts: (string | undefined)[]): string => texts.filter(Boolean).join('; ')
 
 function writerOf<Item>(
   run: WandbRun, can: Capabilities, stream: string, pack: Writer<Item>['pack'],

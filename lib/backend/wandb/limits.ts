@@ -28,12 +28,8 @@ export const WANDB_PROVENANCE_MS = 5000
 export const WANDB_SEND_MS = 10_000
 /** A run with no news sends a heartbeat after this (ms), so within the 30 s of the wandb package. */
 export const WANDB_HEARTBEAT_MS = 20_000
-/** The pause (ms) after a failed request doubles between these. */
-export const WANDB_RETRY_MS = { first: 1000, max: 30_000 } as const
-/** A longer `Retry-After` (ms) is cut to this: the server's clock or ours may be wrong. */
-export const WANDB_RETRY_AFTER_MS_MAX = 3_600_000
 /** So many failures in a row are no accident, and take a few seconds. */
-export const WANDB_FAILURES_REPORTED = 3
+export const WANDB_FAILURES_REPORTED = 4
 /** At the exit timeout, the last data and the end may each take this long (ms): see OUTBOX_END_SPARE_MS. */
 export const WANDB_LEAVE_MS = 1000
 /** The lines of one request (characters). The wandb package sends at most 10 MB. */
@@ -44,3 +40,11 @@ export const WANDB_ANSWER_BYTES_MAX = 16 * MiB
 export const WANDB_HELD_VALUES_MAX = 100_000
 /** Upload addresses that are requested at once. They expire, so not those of all files. */
 export const WANDB_FILES_AT_ONCE = 20
+/** The longest group, job type and alert title that W&B's server accepts (characters). */
+export const [WANDB_GROUP_CHARS_MAX, WANDB_JOB_TYPE_CHARS_MAX, WANDB_ALERT_CHARS_MAX] = [128, 64, 63] as const
+/** Added to the usual timeouts (ms) for `file_stream`, for the 180 s of the wandb package. */
+export const WANDB_STREAM_PATIENCE_MS = 165_000
+/** After so many 404s for a run that exists, the server lacks `file_stream`. They take about 10 s. */
+export const WANDB_NOT_FOUND_MAX = 5
+/** Shorter values of extra headers (characters) are no secrets, and hiding them would garble messages. */
+export const WANDB_HEADER_SECRET_CHARS_MIN = 4

@@ -5,6 +5,7 @@ import type { Answer, Failure } from '../../http/core-answer.ts'
 import type { Connect, HttpClient } from '../../http/index.ts'
 import { WANDB_CHECK_MS } from './limits.ts'
 import type { Provenance } from '../../record/provenance.ts'
+import { EXTRA_HEADERS, extraHeadersOf, headerSecretsOf } from './core-headers.ts'
 import { netrcKey, pathIn, storedSetting } from './stored.ts'
 
 /** What rankzero and `wandb sync` need to be let in. */
@@ -14,6 +15,8 @@ export interface WandbAccess {
   /** Null: W&B's own. */
   server: string | null
   connect: Connect
+  /** The user has asked for a new run in place of one that was deleted in W&B. */
+  recreates?: boolean
 }
 
 /** Where W&B's package brings runs to, if nobody says otherwise. */
@@ -49,12 +52,23 @@ export function whyOffline(env: NodeJS.ProcessEnv): string {
   return env['WANDB_MODE'] ? `WANDB_MODE is ${mode}` : `the wandb settings file has mode ${mode}`
 }
 
+/** Which variables of the wandb package are set in vain; '' if none. */
+export function unsupportedText(env: NodeJS.ProcessEnv): string {
+  const names = ['WANDB_IGNORE_GLOBS', 'WANDB_INSECURE_DISABLE_SSL']
+    .filter((name) => !/^(|0|false)$/i.test(env[name] ?? ''))
+  return names.length === 0 ? '' : `live delivery ignores ${names.join(' and ')}`
+}
+
 /** `key` is '' for an identity token, which only the wandb package can exchange for access. */
 export type Login = { key: string } | { what: string; remedy: string }
 
 /** In the order of the wandb package: API key, identity token file, netrc. */
 export function loginOf({ key, server }: WandbAccess, env: NodeJS.ProcessEnv): Login {
   if ('why' in key) return { what: key.why, remedy: '' }
+  if (extraHeadersOf(env) === null) {
+    const what = `${EXTRA_HEADERS}, WANDB_USERNAME or WANDB_USER_EMAIL does not give valid HTTP headers`
+    return { what, remedy: `set ${EXTRA_HEADERS} to a JSON object of strings, and use no line breaks` }
+  }
   const token = env[TOKEN_FILE]
   if (token && key.value !== '') {
     return { what: `both an API key and ${TOKEN_FILE} are set`, remedy: 'unset one of them' }
@@ -76,9 +90,11 @@ export const rootOf = ({ server }: WandbAccess): string => (server ?? SERVER).re
 /** With an empty `key`, it sends no login. */
 export function clientOf(access: WandbAccess, key: string): HttpClient {
   const basic = Buffer.from(`api:${key}`).toString('base64')
+  const secrets = key === '' ? [] : [[basic, 'the key'], [key, 'the key']] as const
   return access.connect({
-    server: rootOf(access), headers: key === '' ? {} : { authorization: `Basic ${basic}` },
-    secrets: key === '' ? [] : [[basic, 'the key'], [key, 'the key']],
+    server: rootOf(access),
+    headers: { ...extraHeadersOf(process.env), ...key !== '' && { authorization: `Basic ${basic}` } },
+    secrets: [...secrets, ...headerSecretsOf(process.env).map((one) => [one, 'a header value'] as const)],
   })
 }
 

@@ -9,8 +9,8 @@ import type { BackendPlace, Cursor, Frontier, Outcome, Receipt } from '../port.t
 import { unpacked } from './core-batches.ts'
 import { LOG_HEAD } from './core-log.ts'
 import {
-  axesOf, endOf, environmentOf, givenProject, givenTags, requirementsOf, runFactsOf, runPathOf, secondsOf,
-  shownOf,
+  axesOf, endOf, environmentOf, givenProject, givenTags, jobTypeOf, requirementsOf, runFactsOf, runPathOf,
+  secondsOf, shownOf,
 } from './core-facts.ts'
 import { renamingText } from './core-names.ts'
 import {
@@ -80,6 +80,11 @@ export class WandbRun {
     return this.place['upload'] === 'live' && this.switched === ''
   }
 
+  /** Null while `wandb sync` delivers the run. */
+  get client(): Follower | null {
+    return this.follower
+  }
+
   get fault(): string {
     return (this.follower ?? this.upload).fault || this.unfinished
   }
@@ -95,7 +100,8 @@ export class WandbRun {
   get notice(): string {
     const { picture, place } = this
     if (picture === null) return ''
-    const renaming = renamingText(givenProject(picture.project, place), givenTags(place, picture.tags))
+    const renaming = renamingText(givenProject(picture.project, place), givenTags(place, picture.tags),
+      picture.group, jobTypeOf(picture))
     return [renaming, this.switched].filter(Boolean).join('; ')
   }
 
@@ -190,6 +196,7 @@ export class WandbRun {
     }
     if (follower === null && picture !== null) await this.file.pause(endingOf(picture, status, new Map()))
     else if (this.isIntact) await follower?.leave(status)
+    if (follower?.background !== undefined) this.unfinished = follower.fault
   }
 
   close(): void {

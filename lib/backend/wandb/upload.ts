@@ -12,6 +12,7 @@ import { commandLine } from '../../record/command-line.ts'
 import type { Provenance } from '../../record/provenance.ts'
 import { callText } from '../core-outcome.ts'
 import type { BackendPlace, Outcome } from '../port.ts'
+import { headerSecretsOf } from './core-headers.ts'
 import { scriptOf } from './core-program.ts'
 import { loginOf, NO_PROGRAM, programOf, reach, SERVER, TOKEN_FILE, type WandbAccess } from './login.ts'
 import { pathIn } from './stored.ts'
@@ -191,7 +192,8 @@ export class Upload {
   /** The end of a log, in one line, without the key. */
   private said(log: string): string {
     const login = loginOf(this.access, process.env)
-    const safe = 'key' in login && login.key !== '' ? log.replaceAll(login.key, 'the key') : log
+    let safe = 'key' in login && login.key !== '' ? log.replaceAll(login.key, 'the key') : log
+    for (const secret of headerSecretsOf(process.env)) safe = safe.replaceAll(secret, '(a header value)')
     const lines = safe.slice(-WANDB_SAID_CHARS).replace(/\x1b\[[\d;]*m/g, '').split(/[\r\n]+/)
     return lines.filter((line) => line.trim() !== '').join('; ')
   }

@@ -24,14 +24,15 @@ export const noLines = (): LineCounts => ({ history: 0, events: 0, console: 0 })
 
 export const pointsOf = (lines: readonly Line[]): number => lines.reduce((sum, { points }) => sum + points, 0)
 
-export const bodyOf = (chunk: Chunk): object => ({
-  files: Object.fromEntries(
-    chunk.map(({ stream, offset, lines }) => [
-      FILE_NAMES[stream],
-      { offset, content: lines.map(({ text }) => text) },
-    ]),
-  ),
-})
+/** The field `files` of a request; absent if it would be empty. */
+export function filesOf(chunk: Chunk, summary: string | null): { files?: object } {
+  const files = chunk.map(({ stream, offset, lines }) => [
+    FILE_NAMES[stream],
+    { offset, content: lines.map(({ text }) => text) },
+  ])
+  if (summary !== null) files.push(['wandb-summary.json', { offset: 0, content: [summary] }])
+  return files.length === 0 ? {} : { files: Object.fromEntries(files) }
+}
 
 /** Smaller chunks with the same lines at the same offsets. Null for a single line. */
 export function split(chunk: Chunk): Chunk[] | null {

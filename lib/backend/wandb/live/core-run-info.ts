@@ -2,6 +2,7 @@
 import type { RunStatus } from '../../../record/run-status.ts'
 import type { BackendPlace } from '../../port.ts'
 import { environmentOf, requirementsOf, runFactsOf } from '../core-facts.ts'
+import { validAlertTitle } from '../core-names.ts'
 import { objectText } from './core-read.ts'
 
 const [METADATA, REQUIREMENTS] = ['wandb-metadata.json', 'requirements.txt']
@@ -41,6 +42,27 @@ export function metadataFilesOf(status: RunStatus, id: string): Record<string, s
     [METADATA]: JSON.stringify(metadataOf(status, id)),
     ...(requirements !== '' && { [REQUIREMENTS]: requirements }),
   }
+}
+
+export interface Alert {
+  /** From 1, over all launches of the run. */
+  number: number
+  variables: { title: string; text: string; severity: string }
+}
+
+const SEVERITIES: Readonly<Record<string, string>> = { info: 'INFO', warning: 'WARN', error: 'ERROR' }
+
+/** The alerts after number `last`, oldest first. */
+export function alertsAfter({ findings = [] }: RunStatus, last: number): Alert[] {
+  const alerts = findings.flatMap(({ kind, id, title = '', message, level }) => {
+    const number = Number(id.slice('alert:'.length))
+    if (kind !== 'alert' || number <= last) return []
+    const short = validAlertTitle(title)
+    // The message begins with the whole title.
+    const text = short === title ? message.slice(`${title}: `.length) : message
+    return { number, variables: { title: short, text, severity: SEVERITIES[level ?? ''] ?? 'INFO' } }
+  })
+  return alerts.toSorted((a, b) => a.number - b.number)
 }
 
 function metadataOf(status: RunStatus, writerId: string): object {

@@ -1,37 +1,26 @@
-/** When a kind of request may be tried again. Times are monotonic, in ms. */
-import { WANDB_FAILURES_REPORTED, WANDB_RETRY_AFTER_MS_MAX, WANDB_RETRY_MS } from '../limits.ts'
+/** The failures of one kind of request, and when it may be tried again. Times are monotonic, in ms. */
+import { Retry } from '../../core-retry.ts'
+import { WANDB_FAILURES_REPORTED } from '../limits.ts'
 import type { CallError } from './server.ts'
 
 export class Failures {
   /** Null after a success. */
   last: CallError | null = null
+  readonly retry = new Retry(Math.random)
   #count = 0
-  #retryAt = -Infinity
-  #askedUntil = -Infinity
 
-  succeeded(): void {
+  succeeded(now: number): void {
     this.last = null
     this.#count = 0
-    this.#retryAt = -Infinity
+    this.retry.restart(now)
   }
 
   failed(error: CallError, now: number): void {
     this.last = error
-    const { outcome, isLasting } = error
+    this.#count++
+    const { outcome, message, isLasting } = error
     // For a rejected login, `afterMs` is our own guess and not the server's request.
-    const askedMs = isLasting || outcome.is === 'refused' ? 0 : (outcome.afterMs ?? 0)
-    this.#askedUntil = now + Math.min(askedMs, WANDB_RETRY_AFTER_MS_MAX)
-    const backoffMs = Math.min(WANDB_RETRY_MS.max, WANDB_RETRY_MS.first * 2 ** this.#count++)
-    this.#retryAt = Math.max(this.#askedUntil, now + backoffMs * (0.5 + Math.random() / 2))
-  }
-
-  pauseMs(now: number): number {
-    return Math.max(0, this.#retryAt - now)
-  }
-
-  /** What is left of the pause that the server has asked for. */
-  askedMs(now: number): number {
-    return Math.max(0, this.#askedUntil - now)
+    this.retry.failed(isLasting || outcome.is === 'refused' ? { is: 'later', message } : outcome, now)
   }
 
   /** The message, once it is clear that the failure will not pass by itself; else ''. */

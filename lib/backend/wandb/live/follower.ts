@@ -1,17 +1,21 @@
 /** Follows a run file while it grows, and decides when sender.ts makes its requests. */
 import { present } from '../../../base/assert.ts'
 import { monotonicMs, sleep, wallMs } from '../../../base/clock.ts'
-import type { RunStatus } from '../../../record/run-status.ts'
+import { plural } from '../../../base/terminal.ts'
+import { sha256 } from '../../../rank/sha256.ts'
+import type { CallsStatus, RunStatus } from '../../../record/run-status.ts'
 import type { Frontier, Outcome, Receipt } from '../../port.ts'
 import { axesOf, exitCodeOf, runPathOf, secondsOf } from '../core-facts.ts'
 import { frontierRecord, metricRecord } from '../core-records.ts'
 import { summaryOf } from '../core-summary.ts'
 import { WANDB_HEARTBEAT_MS, WANDB_LEAVE_MS, WANDB_LOOK_MS, WANDB_SEND_MS } from '../limits.ts'
+import { unsupportedText } from '../login.ts'
+import type { BackgroundLog } from './background.ts'
 import { Failures } from './failures.ts'
 import { isAsset } from './core-run-info.ts'
-import { recoveredPosition, type Position } from './position.ts'
+import { firstPosition, recoveredPosition, type Position } from './position.ts'
 import { Sender, type Route } from './sender.ts'
-import { CallError } from './server.ts'
+import { CallError, DeletedError } from './server.ts'
 
 export interface FollowerOptions extends Route {
   /** Null: it is lost, so the server is asked. */
@@ -20,13 +24,26 @@ export interface FollowerOptions extends Route {
   refused: (message: string) => void
 }
 
+const IN_BACKGROUND =
+  'files are still uploading in the background: run rankzero sync to wait for them, before this node shuts down'
+const STALE_STOP = 'W&B marks the run as stopped from an earlier request, which this job ignores'
+
 export class Follower {
+  /** Uploads that continue after `leave`. Never rejects. */
+  background: Promise<void> | undefined
   readonly #options: FollowerOptions
   readonly #createdAt = wallMs()
   #sender: Sender | null
   #latest: RunStatus | null = null
   /** Each is retried at its own pace, so that a refused file or config does not delay the charts. */
-  readonly #failures = { lines: new Failures(), facts: new Failures(), files: new Failures() }
+  readonly #failures = {
+    lines: new Failures(),
+    summary: new Failures(),
+    config: new Failures(),
+    alerts: new Failures(),
+    files: new Failures(),
+  }
+  readonly #unsupported = unsupportedText(process.env)
   #serial: Promise<unknown> = Promise.resolve()
   #timer: NodeJS.Timeout | undefined
   #uploads: Promise<void> | null = null
@@ -36,8 +53,8 @@ export class Follower {
   #marked = ''
   readonly #markedAxes = new Map<string, string>()
   #fault: string | null = null
-  #sentAt = -Infinity
   #hasToldPreemption = false
+  #hasRecreated = false
 
   constructor(options: FollowerOptions) {
     this.#options = options
@@ -49,8 +66,11 @@ export class Follower {
   }
 
   get #failure(): CallError | null {
-    const { lines, facts, files } = this.#failures
-    return lines.last ?? facts.last ?? files.last
+    return Object.values(this.#failures).find(({ last }) => last !== null)?.last ?? null
+  }
+
+  get #isQuiet(): boolean {
+    return monotonicMs() - (this.#sender?.sentAt ?? -Infinity) >= WANDB_HEARTBEAT_MS
   }
 
   /** It is announced at once, because the scheduler may kill the job before its end. */
@@ -65,9 +85,28 @@ export class Follower {
 
   /** A fault that is worth a line on the job's stderr; '' for a short outage. */
   get problem(): string {
-    const { lines, facts, files } = this.#failures
-    const hasWorked = this.#sentAt > -Infinity
-    return lines.problem(hasWorked) || facts.problem(true) || files.problem(true)
+    const { lines, ...others } = this.#failures
+    const hasWorked = (this.#sender?.sentAt ?? -Infinity) > -Infinity
+    const problems = [lines.problem(hasWorked), ...Object.values(others).map((one) => one.problem(true))]
+    return problems.find(Boolean) ?? ''
+  }
+
+  get warning(): string {
+    const { count = 0, message = '' } = this.#sender?.refusedAlerts ?? {}
+    return count === 0 ? '' : `W&B refused ${plural(count, 'alert')}: ${message}`
+  }
+
+  get notice(): string {
+    const isStale = this.#phase === 'running' && this.#sender?.stopButton.isStale === true
+    return [this.#unsupported, isStale ? STALE_STOP : ''].filter(Boolean).join('; ')
+  }
+
+  get sentBytes(): number {
+    return this.#options.server.sentBytes
+  }
+
+  get calls(): CallsStatus | null {
+    return this.#options.server.calls
   }
 
   get link(): string | null {
@@ -101,6 +140,10 @@ export class Follower {
     }
   }
 
+  takeStopRequest(): boolean {
+    return this.#phase === 'running' && this.#sender?.stopButton.take() === true
+  }
+
   status(status: RunStatus): void {
     this.#latest = status
     if (this.#isPreempting) this.#schedule(0)
@@ -121,7 +164,7 @@ export class Follower {
   /** To be asked again until it is done. The outbox paces the retries from here on. */
   async end(status: string): Promise<Outcome> {
     if (this.#phase !== 'closed') this.#phase = 'ending'
-    const afterMs = this.#failures.lines.askedMs(monotonicMs())
+    const afterMs = this.#failures.lines.retry.askedMs(monotonicMs())
     if (this.#ending === null && afterMs > 0) return { is: 'later', message: this.fault, afterMs }
     this.#ending ??= this.#finish(status)
     const outcome = await Promise.race([this.#ending, sleep(WANDB_LOOK_MS)])
@@ -132,25 +175,63 @@ export class Follower {
 
   /** Something is undelivered, but W&B should not show the run as crashed. */
   async leave(status: string): Promise<void> {
-    if (this.#latest === null || this.#failures.lines.last !== null) return
+    const { lines, files } = this.#failures
+    // A server that only limits the rate is well, and may take the end after a moment.
+    if (this.#latest === null || (lines.last !== null && lines.last.status !== 429)) return
     const wasAsked = this.#phase === 'ending'
     this.#phase = 'ending'
-    if (!wasAsked) await Promise.race([this.#sendRest(status), sleep(WANDB_LEAVE_MS)])
+    if (!wasAsked && lines.last === null) await Promise.race([this.#sendRest(status), sleep(WANDB_LEAVE_MS)])
+    const pauseMs = lines.retry.askedMs(monotonicMs())
+    if (pauseMs > WANDB_LEAVE_MS) return this.close()
     const announcing = this.#inTurn(async (sender) => {
+      if (pauseMs > 0) await sleep(pauseMs + 1)
       if (sender.position.ended !== status) await this.#announceEnd(sender, status)
-      this.close()
+      await sender.save()
+      this.#stop()
     })
     // The run stays pending whether or not this succeeds.
-    await Promise.race([announcing.catch(() => {}), sleep(WANDB_LEAVE_MS)])
-    this.close()
+    await Promise.race([announcing.catch(() => {}), sleep(WANDB_LEAVE_MS + pauseMs)])
+    const sender = this.#sender
+    const hasFiles = sender !== null && sender.position.path !== null && sender.position.files.length > 0
+    try {
+      if (hasFiles && (this.#uploads !== null || files.last === null)) {
+        this.background = this.#uploadInBackground(sender, sender.detach(), status)
+        this.#fault = IN_BACKGROUND
+      }
+    } finally {
+      this.close()
+    }
   }
 
   close(): void {
+    this.#stop()
+    if (this.background === undefined) this.#options.server.close()
+  }
+
+  #stop(): void {
     // Requests that are aborted now are no fault of the server.
     this.#fault ??= this.fault
     this.#phase = 'closed'
     clearTimeout(this.#timer)
-    this.#options.server.close()
+  }
+
+  /** Ends at the first failure, which includes an upload that stalls, or when another process takes over. */
+  async #uploadInBackground(sender: Sender, log: BackgroundLog, status: string): Promise<void> {
+    const { server } = this.#options
+    const watch = setInterval(() => log.isTakenOver && server.close(), WANDB_LOOK_MS)
+    try {
+      await this.#serial
+      if (sender.position.ended !== status) await this.#announceEnd(sender, status)
+      await this.#uploads
+      await this.#uploadFiles(sender)
+      if (sender.position.uploaded.length > 0 && !log.isTakenOver) await this.#announceEnd(sender, status)
+    } catch {
+      // The files are still pending in the ledger, so `rankzero sync` retries and reports them.
+    }
+    await this.#uploads
+    clearInterval(watch)
+    server.close()
+    log.close()
   }
 
   /** Writes the frontier and new axes into the file, so that the lines depend on the file alone. */
@@ -193,13 +274,13 @@ export class Follower {
   /** What is new while the job runs. */
   async #round(): Promise<void> {
     const { lines } = this.#failures
-    const pauseMs = lines.pauseMs(monotonicMs())
+    const pauseMs = lines.retry.pauseMs(monotonicMs())
     if (this.#isInRound || this.#phase !== 'running') return
     if (pauseMs > 0) return this.#schedule(pauseMs)
     this.#isInRound = true
     try {
       const hasMore = await this.#inTurn((sender) => this.#sendNews(sender))
-      lines.succeeded()
+      lines.succeeded(monotonicMs())
       this.#schedule(hasMore ? 0 : WANDB_SEND_MS)
     } catch (error) {
       this.#failed(error)
@@ -209,30 +290,48 @@ export class Follower {
   }
 
   async #sendNews(sender: Sender): Promise<boolean> {
-    const { facts, files } = this.#failures
-    const hasMore = await sender.sendLines()
-    if (files.pauseMs(monotonicMs()) === 0) void this.#uploadFiles(sender)
-    if (facts.pauseMs(monotonicMs()) === 0) await this.#sendFacts(sender)
-    const isPreempting = this.#isPreempting
-    const isQuiet = monotonicMs() - this.#sentAt >= WANDB_HEARTBEAT_MS
-    if (isPreempting || isQuiet || sender.position.uploaded.length > 0) {
-      await sender.announce(isPreempting, null)
-      this.#hasToldPreemption ||= isPreempting
-      this.#sentAt = monotonicMs()
-    }
-    return hasMore
+    const isDue = this.#isQuiet || sender.position.uploaded.length > 0
+    await this.#sendLines(sender, this.#status, isDue)
+    await this.#sendFacts(sender, this.#status)
+    if (this.#failures.files.retry.mayCall(monotonicMs())) void this.#uploadFiles(sender)
+    return sender.hasMore
   }
 
-  /** The config and the summary. Throws only if the lines would fail too. */
-  async #sendFacts(sender: Sender, status = this.#status): Promise<void> {
+  /** One request for the next lines and the summary. If it is refused, neither holds up the other. */
+  async #sendLines(sender: Sender, status: RunStatus, isDue: boolean): Promise<void> {
+    await sender.read()
     const summary = summaryOf(sender.history.newest, status, secondsOf(status))
+    const news = { summary: null, isDue, isPreempting: this.#phase === 'running' && this.#isPreempting }
+    const isTogether =
+      this.#failures.summary.last === null &&
+      (await sender.send({ ...news, summary }).then(
+        () => true,
+        (error: unknown) => {
+          if (CallError.from(error).outcome.is !== 'refused') throw error
+          return false
+        },
+      ))
+    if (!isTogether) await sender.send(news)
+    this.#hasToldPreemption ||= news.isPreempting
+    if (isTogether || sender.position.queue.length > 0) return
+    await this.#try(this.#failures.summary, () => sender.send({ summary, isDue: false, isPreempting: false }))
+  }
+
+  /** The config and the alerts. Never rejects. */
+  async #sendFacts(sender: Sender, status: RunStatus): Promise<void> {
+    await this.#try(this.#failures.config, () => sender.tellRun(status))
+    await this.#try(this.#failures.alerts, () => sender.sendAlerts(status))
+  }
+
+  /** Unless it has to pause, which at the end of the run only the server can demand. */
+  async #try(failures: Failures, work: () => Promise<void>): Promise<void> {
+    if (this.#phase === 'ending') failures.retry.restart(monotonicMs())
+    if (!failures.retry.mayCall(monotonicMs())) return
     try {
-      await sender.tellRun(status)
-      if (await sender.sendSummary(summary)) this.#sentAt = monotonicMs()
-      this.#failures.facts.succeeded()
+      await work()
+      failures.succeeded(monotonicMs())
     } catch (error) {
-      if (!CallError.from(error).isLasting) throw error
-      this.#failures.facts.failed(CallError.from(error), monotonicMs())
+      failures.failed(CallError.from(error), monotonicMs())
     }
   }
 
@@ -242,7 +341,7 @@ export class Follower {
     this.#uploads ??= sender
       .uploadFiles()
       .then(
-        () => files.succeeded(),
+        () => files.succeeded(monotonicMs()),
         (error: unknown) => files.failed(CallError.from(error), monotonicMs()),
       )
       .finally(() => {
@@ -252,7 +351,7 @@ export class Follower {
   }
 
   #announceEnd(sender: Sender, status: string): Promise<void> {
-    return sender.announce(status === 'preempted', { status, exitcode: exitCodeOf(status, this.#status) })
+    return sender.announceEnd({ status, exitcode: exitCodeOf(status, this.#status) })
   }
 
   async #finish(status: string): Promise<Outcome> {
@@ -263,30 +362,58 @@ export class Follower {
   /** Never rejects. A refused file or config does not withhold the end. */
   async #sendRest(status: string): Promise<Outcome> {
     try {
-      while (await this.#inTurn((sender) => sender.sendLines())) this.#failures.lines.succeeded()
-      const sender = await this.#inTurn(async (one) => {
-        await this.#sendFacts(one, { ...this.#status, status })
-        return one
-      })
-      this.#failures.lines.succeeded()
+      const final = { ...this.#status, status }
+      const sender = await this.#inTurn(async (one) => one)
+      do {
+        await this.#inTurn(() => this.#sendLines(sender, final, false))
+        this.#failures.lines.succeeded(monotonicMs())
+      } while (sender.hasMore)
+      await this.#inTurn(() => this.#sendFacts(sender, final))
       // Uploads that are under way do not include the last files.
-      await this.#uploads
-      await this.#uploadFiles(sender)
+      await this.#awaitUploads(this.#uploads)
+      if (this.#phase !== 'closed') await this.#awaitUploads(this.#uploadFiles(sender))
       const { position } = sender
       await this.#inTurn(async () => {
         if (position.ended !== status || position.uploaded.length > 0) await this.#announceEnd(sender, status)
         await sender.save()
       })
     } catch (error) {
+      const hasRecreated = this.#hasRecreated
       this.#failed(error)
+      if (hasRecreated !== this.#hasRecreated) return this.#sendRest(status)
     }
     return outcomeAtEnd(this.#failure)
+  }
+
+  /** With heartbeats, since W&B takes a silent run for crashed. One that has ended must stay so. */
+  async #awaitUploads(uploads: Promise<void> | null): Promise<void> {
+    let triedAt = -Infinity
+    const timer = setInterval(() => {
+      if (!this.#isQuiet || monotonicMs() - triedAt < WANDB_HEARTBEAT_MS) return
+      triedAt = monotonicMs()
+      // The announcement of the end meets the same fault, if it lasts.
+      this.#inTurn((sender) =>
+        sender.send({ summary: null, isPreempting: false, isDue: sender.position.ended === null }),
+      ).catch(() => {})
+    }, WANDB_LOOK_MS)
+    await uploads
+    clearInterval(timer)
+  }
+
+  /** Starts over from the first record, under an ID that follows from the old one. */
+  #recreate(): void {
+    const { path, id, alert } = this.#sender?.position ?? {}
+    const next = sha256(path?.run ?? id ?? this.#options.place['id'] ?? '').slice(0, 8)
+    this.#sender = new Sender(this.#options, { ...firstPosition(), id: next, ...(alert && { alert }) })
+    this.#hasRecreated = true
   }
 
   #failed(error: unknown): void {
     const failure = CallError.from(error)
     this.#failures.lines.failed(failure, monotonicMs())
     if (this.#phase === 'closed') return
+    if (failure instanceof DeletedError && this.#options.server.recreates && !this.#hasRecreated)
+      this.#recreate()
     if (failure.isMalformed && this.#sender?.position.mayHaveLines === false) {
       this.#options.refused(failure.message)
     }

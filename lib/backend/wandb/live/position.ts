@@ -31,6 +31,10 @@ export interface Position {
   uploaded: string[]
   /** Null until the server has the run. */
   path: RunPath | null
+  /** Replaces the ID of a run that was deleted in W&B. */
+  id?: string
+  /** The number of the last alert that was sent or refused. */
+  alert?: number
   /** The last JSON of each variable and metadata file. Only changes are sent, so edits in W&B stay. */
   told: Record<string, string>
   /** The SHA-256 of the last summary. */

@@ -9,17 +9,20 @@ import { createHash } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { present } from '../../../base/assert.ts'
+import { monotonicMs } from '../../../base/clock.ts'
 import type { RunStatus } from '../../../record/run-status.ts'
 import type { BackendPlace } from '../../port.ts'
 import { runPathOf } from '../core-facts.ts'
-import { WANDB_FILES_AT_ONCE, WANDB_READ_BYTES } from '../limits.ts'
+import { WANDB_FILES_AT_ONCE, WANDB_READ_BYTES, WANDB_SEND_MS } from '../limits.ts'
 import type { RunFile } from '../run-file.ts'
-import { bodyOf, fitted, pointsOf, split, STREAMS, type Chunk, type Stream } from './core-chunks.ts'
+import { BackgroundLog, takeOver, versionOf } from './background.ts'
+import { filesOf, fitted, pointsOf, split, STREAMS, type Stream } from './core-chunks.ts'
 import { History, type Line } from './core-history.ts'
 import { objectText, readRecord, type FileRecord } from './core-read.ts'
-import { isAsset, metadataFilesOf, variablesOf } from './core-run-info.ts'
+import { alertsAfter, isAsset, metadataFilesOf, variablesOf } from './core-run-info.ts'
+import { StopButton } from './core-service.ts'
 import { writePosition, type Position } from './position.ts'
-import { CallError, type RunPath, type WandbServer } from './server.ts'
+import { CallError, type RunPath, type UploadTarget, type WandbServer } from './server.ts'
 
 export interface Route {
   place: BackendPlace
@@ -32,19 +35,43 @@ export interface Ending {
   exitcode: number
 }
 
+/** What a request carries beside the next lines and the names of uploaded files. */
+export interface News {
+  /** Sent only if it has changed. */
+  summary: ReadonlyMap<string, string> | null
+  isPreempting: boolean
+  /** The request is made even without lines or a summary. */
+  isDue: boolean
+}
+
 /** Its methods must be called one at a time, except `uploadFiles`. They throw what has failed. */
 export class Sender {
   readonly position: Position
   readonly history: History
   readonly #route: Route
   readonly #dir: string
+  readonly stopButton: StopButton
+  /** When the server last confirmed a `file_stream` request (monotonic ms). */
+  sentAt = -Infinity
+  /** The alerts that the server has refused in this process. */
+  refusedAlerts = { count: 0, message: '' }
   #isSaved = false
+  /** Set once this process has given up the run. */
+  #log: BackgroundLog | null = null
+  /** What an earlier process has uploaded in the background. Read once the server has accepted our login. */
+  #inherited: Set<string> | undefined
 
   constructor(route: Route, position: Position) {
     this.#route = route
     this.#dir = route.place['dir'] ?? ''
     this.position = position
     this.history = new History(position.history)
+    this.stopButton = new StopButton(position.path === null && !position.mayHaveLines)
+  }
+
+  /** More lines may be waiting. */
+  get hasMore(): boolean {
+    return this.position.queue.length > 0 || this.position.at < this.#route.file.size
   }
 
   get #path(): RunPath {
@@ -52,6 +79,7 @@ export class Sender {
   }
 
   async save(): Promise<void> {
+    if (this.#log !== null) throw new Error('the run has ended')
     if (this.#isSaved) return
     this.#isSaved = true
     try {
@@ -68,7 +96,9 @@ export class Sender {
     const { position } = this
     const variables = this.#changed(variablesOf(status, place, this.history.axes))
     if (position.path === null || variables.length > 0) {
-      const path = position.path ?? runPathOf(status, place)
+      const path = position.path ?? { ...runPathOf(status, place), ...(position.id && { run: position.id }) }
+      // The same request would create a run again whose project was deleted.
+      if (position.path !== null && monotonicMs() - this.sentAt > WANDB_SEND_MS) await server.mustExist(path)
       position.path = await server.upsert(path, Object.fromEntries(variables))
       for (const [name, value] of variables) position.told[name] = JSON.stringify(value)
       this.#isSaved = false
@@ -87,16 +117,9 @@ export class Sender {
     )
   }
 
-  /** Sends one request of lines, if there are any. Returns whether more may be waiting. */
-  async sendLines(): Promise<boolean> {
-    const { position } = this
-    if (position.queue.length === 0) await this.#read()
-    const [chunk] = position.queue
-    if (chunk !== undefined) await this.#send(chunk)
-    return position.queue.length > 0 || position.at < this.#route.file.size
-  }
-
-  async #read(): Promise<void> {
+  /** Prepares the next lines, unless some are waiting already. */
+  async read(): Promise<void> {
+    if (this.position.queue.length > 0) return
     const { position } = this
     const { file, place } = this.#route
     const lines: Record<Stream, Line[]> = { history: [], events: [], console: [] }
@@ -131,19 +154,30 @@ export class Sender {
     return []
   }
 
-  async #send(chunk: Chunk): Promise<void> {
+  /** Makes at most one request, with the next lines and all news. */
+  async send({ summary: values, isPreempting, isDue }: News): Promise<void> {
     const { position } = this
     const { mayHaveLines } = position
-    if (!mayHaveLines || position.ended !== null) this.#isSaved = false
-    position.mayHaveLines = true
-    position.ended = null
-    await this.save()
+    const [chunk = []] = position.queue
+    const text = values && objectText(values)
+    const digest = text === null ? position.summary : createHash('sha256').update(text).digest('hex')
+    const summary = digest === position.summary ? null : text
+    if (chunk.length === 0 && summary === null && !isPreempting && !isDue) return
+    // Any request but the last one shows the run as running, so its end must be announced again.
+    if (chunk.length > 0 || position.ended !== null) {
+      if (!mayHaveLines || position.ended !== null) this.#isSaved = false
+      position.mayHaveLines ||= chunk.length > 0
+      position.ended = null
+      await this.save()
+    }
+    const hasUploaded = position.uploaded.length > 0
     try {
-      await this.#route.server.stream(this.#path, bodyOf(chunk))
+      await this.#stream({ ...filesOf(chunk, summary), ...(isPreempting && { preempting: true }) })
     } catch (error) {
       const { outcome, status } = CallError.from(error)
-      if (outcome.is === 'unsure') throw error
-      const smaller = status === 413 ? split(chunk) : null
+      if (outcome.is === 'unsure' || chunk.length === 0) throw error
+      // With a summary, it is not known yet which part is too large.
+      const smaller = status === 413 && summary === null ? split(chunk) : null
       if (smaller !== null) position.queue.splice(0, 1, ...smaller)
       position.mayHaveLines = mayHaveLines
       if (!mayHaveLines || smaller !== null) this.#isSaved = false
@@ -152,59 +186,68 @@ export class Sender {
       return
     }
     // The next save records this. Until then, a restart repeats the request, which changes nothing.
-    position.queue.shift()
-    position.points += pointsOf(chunk.flatMap(({ lines }) => lines))
+    position.summary = digest
+    if (chunk.length > 0) {
+      position.queue.shift()
+      position.points += pointsOf(chunk.flatMap(({ lines }) => lines))
+      this.#isSaved = false
+    } else if (hasUploaded) await this.save()
+  }
+
+  async announceEnd({ status, exitcode }: Ending): Promise<void> {
+    await this.#stream({ ...(status === 'preempted' && { preempting: true }), complete: true, exitcode })
+    this.position.ended = status
     this.#isSaved = false
+    if (this.#log === null) await this.save()
   }
 
-  /** Returns whether it has made a request. */
-  async sendSummary(values: ReadonlyMap<string, string>): Promise<boolean> {
-    const summary = objectText(values)
-    const digest = createHash('sha256').update(summary).digest('hex')
-    if (digest === this.position.summary) return false
-    await this.#reopen()
-    const files = { 'wandb-summary.json': { offset: 0, content: [summary] } }
-    await this.#route.server.stream(this.#path, { files })
-    this.position.summary = digest
-    return true
-  }
-
-  /** Announces uploaded files, a preemption or the end. With none of them, it is a heartbeat. */
-  async announce(isPreempting: boolean, ending: Ending | null): Promise<void> {
+  async #stream(body: object): Promise<void> {
     const { position } = this
     const uploaded = [...position.uploaded]
-    if (ending === null) await this.#reopen()
-    await this.#route.server.stream(this.#path, {
-      ...(uploaded.length > 0 && { uploaded }),
-      ...(isPreempting && { preempting: true }),
-      ...(ending !== null && { complete: true, exitcode: ending.exitcode }),
-    })
+    const all = { ...body, ...(uploaded.length > 0 && { uploaded }) }
+    const { stopped } = await this.#route.server.stream(this.#path, all)
+    this.sentAt = monotonicMs()
+    this.stopButton.see(stopped)
+    this.#inherited ??= takeOver(this.#dir)
     position.uploaded.splice(0, uploaded.length)
-    position.ended = ending?.status ?? null
-    if (ending === null && uploaded.length === 0) return
-    this.#isSaved = false
-    await this.save()
+    if (uploaded.length > 0) this.#isSaved = false
   }
 
-  /** Any request but the last one shows the run as running, so its end must be announced again. */
-  async #reopen(): Promise<void> {
-    if (this.position.ended === null) return
-    this.position.ended = null
-    this.#isSaved = false
-    await this.save()
+  /** A refused alert is not repeated: a server without alerts would keep the run pending for good. */
+  async sendAlerts(status: RunStatus): Promise<void> {
+    const { position } = this
+    for (const alert of alertsAfter(status, position.alert ?? 0)) {
+      const message = await this.#route.server.alert(this.#path, alert).then(
+        (isAccepted) => (isAccepted ? '' : 'the server gave no reason'),
+        (error: unknown) => {
+          const failure = CallError.from(error)
+          if (failure.outcome.is !== 'refused' && !(failure.isLasting && failure.status === 200)) throw error
+          return failure.message
+        },
+      )
+      if (message !== '') this.refusedAlerts = { count: this.refusedAlerts.count + 1, message }
+      position.alert = alert.number
+      this.#isSaved = false
+      await this.save()
+    }
+  }
+
+  /** From now on, only files and the end can be sent, and the position stays as it is on disk. */
+  detach(): BackgroundLog {
+    this.#inherited ??= takeOver(this.#dir)
+    return (this.#log = new BackgroundLog(this.#dir))
   }
 
   /** Tries each waiting file once. A refused file stays pending, and does not hold up the others. */
   async uploadFiles(): Promise<void> {
     const { position } = this
-    const { server } = this.#route
     const waiting = [...position.files]
     let refusal: CallError | null = null
     for (let from = 0; from < waiting.length; from += WANDB_FILES_AT_ONCE) {
       const names = waiting.slice(from, from + WANDB_FILES_AT_ONCE)
-      for (const target of await server.uploadTargets(this.#path, [...new Set(names)])) {
+      for (const target of await this.#route.server.uploadTargets(this.#path, [...new Set(names)])) {
         try {
-          await server.upload(target, join(this.#dir, 'files', target.name))
+          await this.#upload(target)
         } catch (error) {
           const failure = CallError.from(error)
           // A file that cannot be read says nothing about the server.
@@ -221,5 +264,17 @@ export class Sender {
       }
     }
     if (refusal !== null) throw refusal
+  }
+
+  async #upload(target: UploadTarget): Promise<void> {
+    const { name } = target
+    const version = versionOf(this.#dir, name)
+    const inherited = (this.#inherited ??= takeOver(this.#dir))
+    if (!inherited.has(version)) {
+      // The file may return to a content that the server then no longer has.
+      for (const one of inherited) if (one.startsWith(`[${JSON.stringify(name)},`)) inherited.delete(one)
+      await this.#route.server.upload(target, join(this.#dir, 'files', name))
+    }
+    this.#log?.add(version)
   }
 }

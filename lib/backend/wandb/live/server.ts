@@ -1,15 +1,20 @@
 /** The calls to a W&B server. They use only operations and fields that the wandb package sends too. */
 import { open } from 'node:fs/promises'
-import { wallMs } from '../../../base/clock.ts'
+import { monotonicMs, wallMs } from '../../../base/clock.ts'
 import { messageOf } from '../../../base/errors.ts'
-import { isAnswer, type Answer, type Failure } from '../../../http/core-answer.ts'
+import { isAnswer, quotaPauseOf, type Answer, type Failure } from '../../../http/core-answer.ts'
 import type { HttpClient } from '../../../http/index.ts'
+import { SentBytes } from '../../../http/sent-bytes.ts'
+import type { CallsStatus } from '../../../record/run-status.ts'
 import { listOf, objectOf, type Json } from '../../core-json.ts'
 import { callText, outcomeOf, problemText, said } from '../../core-outcome.ts'
+import { OUTBOX_RETRY_AFTER_MS_MAX } from '../../limits.ts'
 import type { Outcome } from '../../port.ts'
-import { WANDB_ANSWER_BYTES_MAX } from '../limits.ts'
-import { clientOf, loginOf, rootOf, SERVER, TOKEN_FILE, whyOffline, type WandbAccess } from '../login.ts'
+import { WANDB_ANSWER_BYTES_MAX, WANDB_NOT_FOUND_MAX, WANDB_STREAM_PATIENCE_MS } from '../limits.ts'
+import { clientOf, loginOf, rootOf, TOKEN_FILE, whyOffline, type WandbAccess } from '../login.ts'
 import { noLines, type LineCounts } from './core-chunks.ts'
+import type { Alert } from './core-run-info.ts'
+import { lastStepOf, siteOf } from './core-service.ts'
 
 export interface RunPath {
   entity: string
@@ -58,6 +63,15 @@ export class CallError extends Error {
   }
 }
 
+export class DeletedError extends CallError {
+  constructor({ project, run }: RunPath) {
+    const message =
+      `run ${project}/${run} was deleted in W&B, or this API key cannot see it; restore it there, ` +
+      'or set RANKZERO_WANDB_RECREATE=1 for rankzero sync to send it under a new ID'
+    super({ is: 'later', stuck: 'again', message }, 404)
+  }
+}
+
 const stuck = (message: string): CallError => new CallError({ is: 'later', stuck: true, message })
 
 const UPSERT = `mutation UpsertBucket ($name: String, $project: String, $entity: String, $groupName: String,
@@ -70,33 +84,63 @@ const UPSERT = `mutation UpsertBucket ($name: String, $project: String, $entity:
 
 const RESUME_STATUS = `query RunResumeStatus ($project: String, $entity: String, $name: String!) {
   model(name: $project, entityName: $entity) {
-    bucket(name: $name, missingOk: true) { logLineCount historyLineCount eventsLineCount historyTail } } }`
+    bucket(name: $name, missingOk: true) {
+      logLineCount historyLineCount eventsLineCount historyTail summaryMetrics } } }`
 
 const CREATE_FILES = `mutation CreateRunFiles ($entity: String!, $project: String!, $run: String!,
   $files: [String!]!) {
   createRunFiles(input: {entityName: $entity, projectName: $project, runName: $run, files: $files}) {
     uploadHeaders files { name uploadUrl } } }`
 
+const ALERT = `mutation NotifyScriptableRunAlert ($entityName: String!, $projectName: String!,
+  $runName: String!, $title: String!, $text: String!, $severity: AlertSeverity = INFO,
+  $waitDuration: Duration) {
+  notifyScriptableRunAlert(input: {entityName: $entityName, projectName: $projectName, runName: $runName,
+    title: $title, text: $text, severity: $severity, waitDuration: $waitDuration}) { success } }`
+
 /** Each method throws a CallError unless the server has confirmed the call. */
 export class WandbServer {
   readonly #access: WandbAccess
   readonly #root: string
-  readonly #clients = new Map<string, HttpClient>()
+  /** The only client with the API key. */
+  #api: HttpClient | null = null
+  /** For uploads, by server. Their addresses are signed. */
+  readonly #stores = new Map<string, HttpClient>()
   readonly #closed = new AbortController()
+  readonly #sent = new SentBytes()
+  /** Until when (monotonic ms) the quota of each path is used up. */
+  readonly #exhaustedUntil = new Map<string, number>()
+  /** The 404s of `file_stream` since its last success. */
+  #notFound = 0
 
   constructor(access: WandbAccess) {
     this.#access = access
     this.#root = rootOf(access)
   }
 
-  pageOf(path: RunPath): string {
-    const site = this.#root === SERVER ? 'https://wandb.ai' : this.#root
-    return `${site}/${[path.entity, path.project, 'runs', path.run].map(encodeURIComponent).join('/')}`
+  get sentBytes(): number {
+    return this.#sent.total
+  }
+
+  get calls(): CallsStatus | null {
+    return this.#api?.calls.view() ?? null
+  }
+
+  get recreates(): boolean {
+    return this.#access.recreates === true
+  }
+
+  pageOf({ entity, project, run }: RunPath): string {
+    return `${siteOf(this.#root)}/${[entity, project, 'runs', run].map(encodeURIComponent).join('/')}`
   }
 
   /** Creates or changes a run. The server fills in an empty entity. */
   async upsert(path: RunPath, variables: object): Promise<RunPath> {
-    const data = await this.#graphql('UpsertBucket', UPSERT, { ...identityOf(path), ...variables })
+    const all = { ...identityOf(path), ...variables }
+    const data = await this.#graphql('UpsertBucket', UPSERT, all).catch((error: unknown) => {
+      const { status, message } = CallError.from(error)
+      throw [409, 410].includes(status) && message.includes('deleted') ? new DeletedError(path) : error
+    })
     const project = objectOf(objectOf(objectOf(data['upsertBucket'])['bucket'])['project'])
     const [name, entity] = [project['name'], objectOf(project['entity'])['name']]
     if (typeof name !== 'string' || typeof entity !== 'string') throw unexpected('UpsertBucket')
@@ -104,22 +148,37 @@ export class WandbServer {
   }
 
   async storedLines(path: RunPath): Promise<StoredLines> {
-    const { model } = await this.#graphql('RunResumeStatus', RESUME_STATUS, identityOf(path))
-    const { bucket } = objectOf(model)
-    if (model === null || bucket === null) return { counts: noLines(), lastStep: -1 }
-    const { historyLineCount: history, eventsLineCount, logLineCount, historyTail } = objectOf(bucket)
-    // The tail is a JSON list of lines, which may contain NaN and so are not JSON themselves.
-    const step = [...String(historyTail).matchAll(/[{,]\s*\\"_step\\":\s*(\d+)/g)].at(-1)?.[1]
-    if (typeof history !== 'number' || (history > 0 && step === undefined))
-      throw unexpected('RunResumeStatus')
+    const run = await this.#find(path)
+    if (run === null) return { counts: noLines(), lastStep: -1 }
+    const { historyLineCount: history, eventsLineCount, logLineCount } = run
+    if (typeof history !== 'number') throw unexpected('RunResumeStatus')
     const counts = { history, events: Number(eventsLineCount ?? 0), console: Number(logLineCount ?? 0) }
-    return { counts, lastStep: Number(step ?? -1) }
+    return { counts, lastStep: lastStepOf(run, history) }
   }
 
-  async stream({ entity, project, run }: RunPath, body: object): Promise<void> {
-    const path = `/files/${[entity, project, run].map(encodeURIComponent).join('/')}/file_stream`
-    // The run exists by now, so 404 means that the endpoint does not.
-    await this.#post(path, 'file_stream', body, [...MALFORMED, 404])
+  /** For a run that the server once had. */
+  async mustExist(path: RunPath): Promise<void> {
+    if ((await this.#find(path)) === null) throw new DeletedError(path)
+  }
+
+  /** Returns the body of the response. */
+  async stream(path: RunPath, body: object): Promise<Json> {
+    const url = `/files/${[path.entity, path.project, path.run].map(encodeURIComponent).join('/')}/file_stream`
+    try {
+      const answer = await this.#post(url, 'file_stream', body, WANDB_STREAM_PATIENCE_MS)
+      this.#notFound = 0
+      return objectOf(answer.body)
+    } catch (error) {
+      const failure = CallError.from(error)
+      throw [404, 410].includes(failure.status) ? await this.#explain(failure, path) : failure
+    }
+  }
+
+  /** Returns whether the server has accepted it. rankzero has applied the script's wait already. */
+  async alert({ entity, project, run }: RunPath, { variables }: Alert): Promise<boolean> {
+    const all = { entityName: entity, projectName: project, runName: run, ...variables, waitDuration: 0 }
+    const data = await this.#graphql('NotifyScriptableRunAlert', ALERT, all)
+    return objectOf(data['notifyScriptableRunAlert'])['success'] === true
   }
 
   async uploadTargets(path: RunPath, names: readonly string[]): Promise<UploadTarget[]> {
@@ -142,7 +201,7 @@ export class WandbServer {
     try {
       const upload = {
         length: (await file.stat()).size,
-        chunks: () => file.createReadStream({ start: 0, autoClose: false }),
+        chunks: () => this.#sent.count(file.createReadStream({ start: 0, autoClose: false })),
       }
       const request = {
         method: 'PUT',
@@ -151,20 +210,36 @@ export class WandbServer {
         headers,
         upload,
       } as const
-      confirmed(await this.#clientOf(server).call(request, this.#closed.signal), `upload of ${name}`, null)
+      confirmed(await this.#storeOf(server).call(request, this.#closed.signal), `upload of ${name}`, null)
     } finally {
+      this.#sent.settle()
       await file.close()
     }
   }
 
   close(): void {
     this.#closed.abort()
-    for (const client of this.#clients.values()) client.close()
+    for (const client of [this.#api, ...this.#stores.values()]) client?.close()
+  }
+
+  async #find(path: RunPath): Promise<Json | null> {
+    const { model } = await this.#graphql('RunResumeStatus', RESUME_STATUS, identityOf(path))
+    const { bucket } = objectOf(model)
+    return model === null || bucket === null ? null : objectOf(bucket)
+  }
+
+  /** A 404 or 410 may mean a deleted run, a load balancer without a route, or a server without the endpoint. */
+  async #explain({ status, outcome, message }: CallError, path: RunPath): Promise<CallError> {
+    const run = await this.#find(path).catch(() => undefined)
+    if (run === null) return new DeletedError(path)
+    const isRepeated = run !== undefined && ++this.#notFound >= WANDB_NOT_FOUND_MAX
+    if (status === 410 || isRepeated) return new CallError(outcome, status, true)
+    return new CallError({ is: 'later', message }, status)
   }
 
   async #graphql(operationName: string, query: string, variables: object): Promise<Json> {
     const request = { operationName, query, variables }
-    const { body, text, status } = await this.#post('/graphql', operationName, request, MALFORMED)
+    const { body, text, status } = await this.#post('/graphql', operationName, request)
     const errors = listOf(body?.['errors'])
     if (errors.length === 0) return objectOf(body?.['data'])
     // An error of execution, such as a missing permission, has a path. One of validation has none.
@@ -173,21 +248,28 @@ export class WandbServer {
     throw new CallError({ is: 'later', stuck: 'again', message }, status, isMalformed)
   }
 
-  async #post(path: string, what: string, value: object, malformed: readonly number[]): Promise<Answer> {
+  async #post(path: string, what: string, value: object, patienceMs = 0): Promise<Answer> {
+    const afterMs = Math.ceil((this.#exhaustedUntil.get(path) ?? 0) - monotonicMs())
+    if (afterMs > 0) {
+      throw new CallError({ is: 'later', afterMs, message: `${what}: W&B's rate limit is used up` }, 429)
+    }
     const headers = { 'content-type': 'application/json' }
     const request = { path, headers, body: JSON.stringify(value), bytesMax: WANDB_ANSWER_BYTES_MAX }
-    const got = await this.#clientOf(this.#root).call({ method: 'POST', ...request }, this.#closed.signal)
-    return confirmed(got, what, malformed)
+    this.#api ??= clientOf(this.#access, this.#key())
+    const got = await this.#api.call({ method: 'POST', ...request, patienceMs }, this.#closed.signal)
+    const pauseMs = isAnswer(got) ? Math.min(quotaPauseOf(got), OUTBOX_RETRY_AFTER_MS_MAX) : 0
+    this.#exhaustedUntil.set(path, monotonicMs() + pauseMs)
+    return confirmed(got, what, MALFORMED)
   }
 
-  /** Only W&B's own server gets the API key. Addresses elsewhere are signed. */
-  #clientOf(server: string): HttpClient {
+  /** A gateway before W&B's own server needs the extra headers for uploads too. */
+  #storeOf(server: string): HttpClient {
     const client =
-      this.#clients.get(server) ??
+      this.#stores.get(server) ??
       (server === this.#root
-        ? clientOf(this.#access, this.#key())
+        ? clientOf(this.#access, '')
         : this.#access.connect({ server, headers: {}, secrets: [] }))
-    this.#clients.set(server, client)
+    this.#stores.set(server, client)
     return client
   }
 
