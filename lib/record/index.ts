@@ -76,6 +76,8 @@ export interface Bodies {
     since?: number
     /** The ID by which a drop-in's script knows the run. */
     alias?: string
+    /** Set by the wandb drop-in. `resumeFrom`: the last step that the script's `resume_from` keeps. */
+    dropIn?: { name: 'wandb'; resumeFrom?: number }
     /** Whether a launcher's restart or a Slurm requeue started the process. Earlier clients omit it. */
     restarted?: boolean
     /** Whether to continue the run that has `key`. */

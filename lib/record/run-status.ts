@@ -32,6 +32,8 @@ export interface RunStatus {
   key: string
   /** Other IDs that its drop-ins have accepted, by which a resume finds it. */
   aliases?: string[]
+  /** Present if its newest ranks log through the wandb drop-in. `resumeFrom`: the step of `resume_from`. */
+  dropIn?: { name: 'wandb'; resumeFrom?: number }
   project: string
   name: string
   /** Run directory. */

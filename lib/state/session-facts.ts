@@ -7,7 +7,7 @@ import type { DrainFacts } from '../session/core-session.ts'
 import { asksForName } from './membership/archive-summary.ts'
 import { isInherited } from './membership/members.ts'
 import type { State } from './index.ts'
-import type { Role } from './model.ts'
+import type { Member, Role } from './model.ts'
 import { worldSizeOf } from './membership/roles.ts'
 import type { MemberView } from './types.ts'
 import { memberEnd, seenOf } from './views.ts'
@@ -129,6 +129,16 @@ export const aliasesOf = ({ roster }: State): string[] =>
     const alias = member.unpack().open?.['alias']
     return typeof alias === 'string' && !isInherited(member) ? [alias] : []
   })
+
+/** What the newest rank that logs through the wandb drop-in has said of it. */
+export function dropInField({ roster }: State): Pick<Bodies['open'], 'dropIn'> {
+  const saidBy = (member: Member): Bodies['open']['dropIn'] =>
+    member.unpack().open?.['dropIn'] as Bodies['open']['dropIn']
+  const newest = roster.recent.findLast((member) => saidBy(member)?.name === 'wandb' && !isInherited(member))
+  if (newest === undefined) return {}
+  const resumeFrom = saidBy(newest)?.resumeFrom
+  return { dropIn: { name: 'wandb', ...typeof resumeFrom === 'number' && { resumeFrom } } }
+}
 
 /** What init() asked for, as far as no flag or variable has said it. */
 export const unsaid = (

@@ -48,7 +48,7 @@ function history(): string[] {
       const items = fieldsOf(body).filter(([field]) => field === 1)
         .map(([, one]) => fieldsOf(one).map(([, part]) => part.toString()))
       const values = new Map(items.map(([name = '', value = '']) => [name, value]))
-      const metrics = [...values.keys()].filter((name) => !name.startsWith('_'))
+      const metrics = [...values.keys()].filter((name) => !/^(_|rankzero\/step)/.test(name))
       steps.push(`${values.get('_step')} ${metrics.join()}`)
     }
   }
@@ -58,7 +58,7 @@ function history(): string[] {
 const finish = (file: RunFile, status = 'finished'): Promise<unknown> => file.finish({
   status, rewrite: async (read, out) => {
     await out.add(headerRecord())
-    await rewriteHistory(read, LOG_HEAD.length, out)
+    return rewriteHistory(read, LOG_HEAD.length, out).then(() => ({}))
   },
   last: () => ({ before: summaryRecord([]), exit: [exitRecord(0, 1)] }),
 })

@@ -103,7 +103,7 @@ export function expectWhole(place: Place): WandbRead {
   expect(steps.length).toBeGreaterThan(0)
   expect(read.history.map(({ _step }) => _step)).toEqual(steps)
   for (const line of read.history) {
-    const metrics = Object.entries(line).filter(([name]) => !/^_|\/coverage$/.test(name))
+    const metrics = Object.entries(line).filter(([name]) => !/^_|^rankzero\/step$|\/coverage$/.test(name))
     const step = Number(line['_step'])
     expect(Object.fromEntries(metrics), `step ${step}`).toEqual(wanted.get(step))
   }

@@ -1,8 +1,11 @@
 /** What W&B shows of a job that is delivered live. The reference is the sorted file of `end`. */
+import { createHash } from 'node:crypto'
 import { describe, expect, it, vi } from 'vitest'
+import { STEP_AXIS } from '../../lib/backend/wandb/core-step.ts'
 import { FRONTIER_HOLD_MS } from '../../lib/delivery/limits.ts'
 import { Kind } from '../../lib/record/index.ts'
-import { Job, startServer, withoutTimes } from './job.ts'
+import { chartOf, curvesOf } from './curves.ts'
+import { Job, startServer, withoutTimes, type Lines } from './job.ts'
 
 type Script = (job: Job) => Promise<void>
 
@@ -47,6 +50,10 @@ const ORDINARY: Record<string, Script> = {
     await train(job, 0, 10, [0])
     await job.ticks(6, 50_000)
     job.log(1, 5, { val: 1 })
+  },
+  'metrics with the names that W&B uses': async (job) => {
+    job.log(0, 0, { _step: 70, _runtime: 80, _timestamp: 90, [STEP_AXIS]: 60 })
+    await train(job, 0, 12)
   },
   'a custom axis that is logged less often than its metric': async (job) => {
     job.say(0, Kind.define, { metric: 'loss', stepMetric: 'epoch' })
@@ -101,20 +108,93 @@ describe('a step is sent', () => {
   })
 })
 
-it('gives values that come late an axis of their own', async () => {
+const valuesOf = (from: number, to: number, value: (step: number) => number): Record<number, number> =>
+  Object.fromEntries(Array.from({ length: to - from }, (_, at) => [from + at, value(from + at)]))
+
+it('keeps each metric one series when values come late, also in the next job', async () => {
   const job = new Job(await startServer()).start(1)
   job.log(0, 0, { val: 0.5 })
   await train(job, 0, 12, [0])
+  await job.ticks(6)
+  const { run } = job.server
+  expect(run.axes).toEqual({})
   job.log(0, 1, { val: 0.6, test: 0.7 })
-  await train(job, 12, 16, [0])
+  // Although the frontier stands still.
+  await job.ticks(12)
+  expect(chartOf(run, 'test')).toEqual({ 1: 0.7 })
   await job.end()
-  const { history, axes, summary } = job.server.run
-  expect(history.map(({ _step }) => _step)).toEqual([...Array(16).keys()])
-  expect(history.filter((line) => 'test' in line)).toMatchObject([
-    { test: 0.7, 'test/step': 1, 'val/late': 0.6, 'val/late/step': 1 },
-  ])
-  expect(axes).toEqual({ test: 'test/step', 'val/late': 'val/late/step' })
-  expect(summary).toMatchObject({ val: 0.6, test: 0.7 })
+  await train(job.start(1), 12, 16, [0])
+  await job.end()
+  expect(run.axes).toEqual({ loss: STEP_AXIS, val: STEP_AXIS, test: STEP_AXIS })
+  expect([chartOf(run, 'loss'), chartOf(run, 'val')]).toEqual([valuesOf(0, 16, Number), { 0: 0.5, 1: 0.6 }])
+  expect([run.history.length, run.summary]).toMatchObject([17, { val: 0.6, test: 0.7, loss: 15 }])
+})
+
+/** The history and the summary that the job leaves, in a mode. */
+async function resultOf(mode: 'live' | 'end', script: Script): Promise<[Job, Lines, Lines[number]]> {
+  const job = new Job(await startServer(), mode)
+  if (mode === 'end') vi.stubEnv('WANDB_MODE', 'offline')
+  await script(job)
+  await job.end()
+  const isLive = mode === 'live'
+  return isLive
+    ? [job, job.server.run.history, job.server.run.summary]
+    : [job, job.fileHistory(), job.fileSummary()]
+}
+
+describe.each(['live', 'end'] as const)('with upload %s', (mode) => {
+  it('the summary has the best value, and metrics with reserved names', async () => {
+    const [, history, summary] = await resultOf(mode, async (job) => {
+      job.start(1).say(0, Kind.define, { metric: 'val', best: 'min' })
+      for (const [step, val] of [3, 1.25, 2].entries()) job.log(0, step, { val, _step: 70 + step })
+      // The second job sorts the file again.
+      await job.end()
+      job.start(1).log(0, 3, { val: 4 })
+    })
+    expect(summary).toMatchObject({ val: 4, 'val.min': 1.25, _step: 3, 'logged/_step': 72 })
+    expect(curvesOf(history)['logged/_step']).toEqual({ 0: 70, 1: 71, 2: 72 })
+  })
+
+  it("the automatic metrics add no lines to a wandb script's history", async () => {
+    const [job, history] = await resultOf(mode, async (one) => {
+      one.start(1).say(0, Kind.open, { source: 'env', dropIn: { name: 'wandb' } })
+      for (let step = 0; step < 22; step++) {
+        one.log(0, step, { 'torch/lr': step })
+        if (step % 2 === 0) one.log(0, step, { loss: step })
+        await one.tick()
+      }
+    })
+    const logged = Array.from({ length: 11 }, (_, at) => [2 * at, 2 * at, 2 * at])
+    expect(history.map((line) => [line['_step'], line['loss'], line['torch/lr']])).toEqual(logged)
+    expect(job.audit()).toMatchObject({ delivered: 22, thinned: 11, pending: 0, problems: [] })
+  })
+
+  it('retrained steps are sent, and the summary has no abandoned value', async () => {
+    const [job, history, summary] = await resultOf(mode, async (one) => {
+      await train(one.start(2), 0, 10)
+      one.log(0, 8, { spike: 1 })
+      one.asset(0, 'sample.png', 'abandoned', 5)
+      await one.end('preempted')
+      one.start(2)
+      for (const rank of [0, 1]) {
+        one.say(rank, Kind.resume, { step: 4 })
+        for (const step of [4, 5, 6]) one.log(rank, step, { loss: 100 + step })
+      }
+      one.asset(0, 'sample.png', 'new', 5)
+    })
+    expect(summary['loss']).toBe(106)
+    expect(Object.keys(summary).filter((name) => /^(spike|loss\/)/.test(name))).toEqual([])
+    const curves = curvesOf(history)
+    const isRetrained = (step: number): boolean => step >= 4 && step <= 6
+    expect(curves['loss']).toEqual(valuesOf(0, 10, (step) => step + (isRetrained(step) ? 100 : 0.5)))
+    expect(Object.keys(curves['loss/min']!).map(Number).filter(isRetrained)).toEqual([])
+    expect(JSON.stringify(curves['sample'])).toContain(
+      createHash('sha256').update('new').digest('hex').slice(0, 20),
+    )
+    expect(job.audit()).toMatchObject({ delivered: 27, thinned: 0, pending: 0, problems: [] })
+    if (mode === 'end') return
+    expect(job.server.run.states).toEqual(['running', 'preempting', 'preempted', 'running', 'finished'])
+  })
 })
 
 it("keeps the script's steps when the automatic metrics count faster", async () => {
@@ -136,39 +216,6 @@ it("keeps the script's steps when the automatic metrics count faster", async () 
   const warning = expect.stringContaining('RANKZERO_WANDB_UPLOAD=end')
   expect(job.backend).toMatchObject({ pending: 0, omissions: [omission], warning })
 })
-
-it.each(['live', 'end'] as const)(
-  'has no abandoned value in the summary after a rewind: %s',
-  async (mode) => {
-    const job = new Job(await startServer(), mode)
-    if (mode === 'end') vi.stubEnv('WANDB_MODE', 'offline')
-    await train(job.start(2), 0, 10)
-    job.log(0, 8, { spike: 1 })
-    job.asset(0, 'sample.png', 'abandoned', 5)
-    await job.end('preempted')
-    job.start(2)
-    for (const rank of [0, 1]) {
-      job.say(rank, Kind.resume, { step: 4 })
-      for (const step of [4, 5, 6]) job.log(rank, step, { loss: 100 + step })
-    }
-    job.asset(0, 'sample.png', 'new', 5)
-    await job.end()
-    const summary = mode === 'live' ? job.server.run.summary : job.fileSummary()
-    expect(summary['loss']).toBe(106)
-    expect(Object.keys(summary).filter((name) => /^(spike|loss\/)/.test(name))).toEqual([])
-    if (mode === 'end') return
-    expect(job.server.run.history.map(({ loss }) => loss)).toEqual(
-      [...Array(10).keys()].map((at) => at + 0.5),
-    )
-    expect(job.server.run.states).toEqual(['running', 'preempting', 'preempted', 'running', 'finished'])
-    expect(job.backend).toMatchObject({
-      pending: 0,
-      omissions: [{ cause: 'late', count: 6, names: ['loss'] }],
-      warning: expect.stringContaining('dropped 1 media value (sample)'),
-    })
-    expect(job.audit()).toMatchObject({ delivered: 21, thinned: 6, pending: 0, problems: [] })
-  },
-)
 
 it('offers the command `wandb sync` only when the run has ended', async () => {
   const job = new Job(await startServer(), 'end')

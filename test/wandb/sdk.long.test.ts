@@ -1,6 +1,7 @@
 /** The real wandb package against the fake server: as the specification, and as `wandb sync`. */
 import { createHash } from 'node:crypto'
 import { beforeAll, describe, expect, it } from 'vitest'
+import { STEP_AXIS } from '../../lib/backend/wandb/core-step.ts'
 import { environment } from '../frameworks/environment.ts'
 import { Job, startServer, withoutTimes } from './job.ts'
 import { openSite, SCRIPTS, type Site } from './sdk.ts'
@@ -37,7 +38,8 @@ function comparable(values: Values, run: FakeRun, prefix = ''): Values {
     // Intended difference: the keys of nested dicts are joined with `/`.
     return Object.entries(comparable(value as Values, run, `${prefix}${name}/`))
   })
-  return Object.fromEntries(entries.filter(([name]) => !name.startsWith('_wandb/')))
+  // Intended difference: each line has its true step.
+  return Object.fromEntries(entries.filter(([name]) => !name.startsWith('_wandb/') && name !== STEP_AXIS))
 }
 
 function shown(run: FakeRun): Values {

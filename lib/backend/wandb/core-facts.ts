@@ -11,6 +11,7 @@ import { scriptOf } from './core-program.ts'
 import {
   exitRecord, item, preemptingRecord, type Environment, type RunFacts,
 } from './core-records.ts'
+import { seriesOf } from './core-step.ts'
 
 /** What a run says of its project counts before WANDB_PROJECT, as for W&B's package. */
 export const givenProject = (project: string, place: BackendPlace): string =>
@@ -69,7 +70,7 @@ export const requirementsOf = ({ provenance }: RunStatus): string =>
 
 /** What is newest of the metrics that a picture shows, and what was said of the run. */
 export const shownOf = ({ metrics }: RunStatus): Uint8Array[] => uniqueNames(metrics)
-  .flatMap((name, i) => metrics[i]!.value === null ? [] : [item(name, `${metrics[i]!.value}`)])
+  .flatMap((name, i) => metrics[i]!.value === null ? [] : [item(seriesOf(name), `${metrics[i]!.value}`)])
 
 /** W&B has these in every step of the history, so they are axes without being logged. */
 const OWN_AXES: readonly (string | undefined)[] = ['_runtime', '_timestamp']
@@ -80,10 +81,10 @@ export function axesOf({ metrics, ranks }: RunStatus): Map<string, string> {
   const taken = new Set(names)
   return new Map(names.flatMap((name, at) => {
     const { stepMetric } = metrics[at]!
-    const axis = OWN_AXES.includes(stepMetric) ? stepMetric : axes[at]
+    const axis = OWN_AXES.includes(stepMetric) ? stepMetric : axes[at] && seriesOf(axes[at])
     if (axis === undefined) return []
     const derived = ranks > 1 ? ['min', 'max', 'std', 'coverage'].map((what) => `${name}/${what}`) : []
-    return [name, ...derived.filter((one) => !taken.has(one))].map((one) => [one, axis] as const)
+    return [seriesOf(name), ...derived.filter((one) => !taken.has(one))].map((one) => [one, axis] as const)
   }))
 }
 
@@ -92,7 +93,7 @@ export const saidValuesOf = (
   { others = [], summary = [], assets }: RunStatus,
 ): Map<string, string> => new Map([
   ...[...others.filter((one) => !isJobType(one)), ...summary]
-    .map(({ key, value }) => [key, jsonOf(value)] as const),
+    .map(({ key, value }) => [seriesOf(key), jsonOf(value)] as const),
   ...(assets?.newest ?? []).flatMap(({ name, uri }) =>
     uri === undefined ? [] : [[`asset ${name}`, jsonOf(uri)] as const]),
 ])

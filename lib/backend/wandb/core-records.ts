@@ -34,7 +34,7 @@ export const rowItem = (name: string, json: string, points: number, amends: bool
 const itemsOf = (values: ReadonlyMap<string, string>): Bytes =>
   Buffer.concat([...values].map(([name, json]) => item(name, json)))
 
-/** As an item's value, it cancels the step's earlier item of that name when the history is rewritten. */
+/** As an item's value, it cancels the step's earlier item of that name. */
 export const WITHDRAWN = 'null'
 
 /** The first record, which says what can read the file: as W&B's own package writes it. */

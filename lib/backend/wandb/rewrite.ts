@@ -1,14 +1,25 @@
 import { WANDB_SORT_BYTES } from './limits.ts'
 import type { LogRecord } from './core-log.ts'
-import { joinedImages } from './core-images.ts'
+import { Fields, FILES, HISTORY, historyRecord, item, OUTPUT, STATS, WITHDRAWN } from './core-records.ts'
 import {
-  Fields, FILES, HISTORY, historyRecord, item, OUTPUT, STATS, TIMES, WITHDRAWN,
-} from './core-records.ts'
+  addValue, hasOnlyAutomatic, lineHead, newStep, STEP_AXIS, stepRecordOf, StepSync, type Step,
+} from './core-step.ts'
 import type { Newest } from './core-summary.ts'
+import { itemsOf } from './live/core-read.ts'
 import type { LogWriter } from './run-file.ts'
 
-/** The bytes of each item under its name. */
-type Items = Map<string, Uint8Array>
+export interface Sorting {
+  /** The x axis of each metric that has one. */
+  axes?: ReadonlyMap<string, string>
+  /** Steps that have only automatic metrics get no record. */
+  isWandbScript?: boolean
+}
+
+export interface Sorted {
+  newest: Map<string, Newest>
+  /** The points of the steps that got no record. */
+  downsampled: number
+}
 
 /** What is copied; all else is told anew when a run ends. */
 const KEPT: readonly number[] = [FILES, STATS, OUTPUT]
@@ -16,14 +27,13 @@ const KEPT: readonly number[] = [FILES, STATS, OUTPUT]
 /**
  * A run's history with one record per step, in the order of steps: as W&B's own package writes it, and what
  * its server wants, since it draws metrics over each other only where they are in one record. While a run
- * goes on, its metrics are known at different moments, so that a step has several records. The last value of
- * a metric holds. Memory is bounded, however long the run is. Out: the newest value of each metric.
- * `axes`: the x axis of each metric that has one.
+ * goes on, its metrics are known at different moments, so that a step has several records. Memory is
+ * bounded, however long the run is.
  */
 export async function rewriteHistory(
   read: (at: number) => AsyncIterable<LogRecord>, begin: number, out: LogWriter,
-  axes: ReadonlyMap<string, string> = new Map(),
-): Promise<Map<string, Newest>> {
+  { axes = new Map(), isWandbScript = false }: Sorting = {},
+): Promise<Sorted> {
   const places: { step: number; at: number; bytes: number }[] = []
   const files = new Set<string>()
   for await (const { data, at, end } of read(begin)) {
@@ -38,8 +48,9 @@ export async function rewriteHistory(
     }
   }
   places.sort((a, b) => a.step - b.step)
-  const newest = new Map<string, Newest>()
-  const missingAxes = stepSync(axes)
+  const sorted: Sorted = { newest: new Map(), downsampled: 0 }
+  const sync = new StepSync()
+  for (const [name, axis] of axes) sync.define(name, axis)
   for (let from = 0; from < places.length;) {
     // As many steps as memory has room for; they are close to one another in the file, mostly.
     let [to, bytes, first, last] = [from, 0, Infinity, 0]
@@ -51,38 +62,31 @@ export async function rewriteHistory(
       last = Math.max(last, at)
     }
     const steps = await stepsOf(read(first), last, places[from]!.step, places[to - 1]!.step)
-    const latest = new Map<string, { step: number; bytes: Uint8Array }>()
-    for (const [step, parts] of [...steps].sort(([a], [b]) => a - b)) {
-      const isFinal = parts.length === 1 && !parts[0]!.includes(WITHDRAWN)
-      const items = isFinal ? parts[0]! : Buffer.concat([...merged(parts).values()])
-      eachItem(items, (name, start, end) => latest.set(name, { step, bytes: items.subarray(start, end) }))
-      await out.add(historyRecord(step, [items, ...missingAxes(items)]))
+    for (const [, parts] of [...steps].sort(([a], [b]) => a - b)) {
+      const step = joined(parts)
+      if (!isWandbScript || !hasOnlyAutomatic(step)) await out.add(recordOf(step, sync, sorted.newest))
+      else for (const { points } of step.values.values()) sorted.downsampled += points
     }
-    for (const [name, { step, bytes: one }] of latest) newest.set(name, { step, json: valueOf(one) })
     from = to
   }
-  return newest
+  return sorted
 }
 
-/**
- * W&B plots a value only if its step also has the x axis, so its client repeats the axis's latest value
- * (`step_sync`). The result takes the items of each step in order, and returns those to add.
- */
-function stepSync(axes: ReadonlyMap<string, string>): (items: Buffer) => Uint8Array[] {
-  if (axes.size === 0) return () => []
-  const names = new Set(axes.values())
-  const latest: Items = new Map()
-  return (items) => {
-    const [needed, present] = [new Set<string>(), new Set<string>()]
-    eachItem(items, (name, begin, end) => {
-      const axis = axes.get(name)
-      if (axis !== undefined) needed.add(axis)
-      if (!names.has(name)) return
-      present.add(name)
-      latest.set(name, items.subarray(begin, end))
-    })
-    return [...needed].flatMap((axis) => (present.has(axis) ? [] : (latest.get(axis) ?? [])))
-  }
+function joined(parts: readonly Buffer[]): Step {
+  const records = parts.map((part) => stepRecordOf(itemsOf(part, 1)))
+  const step = newStep(records[0]!)
+  for (const { values } of records) for (const [name, value] of values) addValue(step, name, value)
+  return step
+}
+
+/** Also notes its values in `newest`. */
+function recordOf(held: Step, sync: StepSync, newest: Map<string, Newest>): Uint8Array {
+  const { step, values } = held
+  const line = lineHead(held, step)
+  for (const [name, { json }] of values) if (json !== WITHDRAWN) line.set(name, json)
+  for (const [name, json] of line) if (name !== STEP_AXIS) newest.set(name, { step, json })
+  sync.complete(step, line)
+  return historyRecord(step, Array.from(line, ([name, json]) => item(name, json)))
 }
 
 /** By step, the items of each record that it has. */
@@ -107,45 +111,6 @@ async function stepsOf(
     }
   }
   return steps
-}
-
-function merged(parts: readonly Buffer[]): Items {
-  const all: Items = new Map()
-  for (const part of parts) {
-    eachItem(part, (name, begin, end) => {
-      const [before, now] = [all.get(name), part.subarray(begin, end)]
-      if (valueOf(now) === WITHDRAWN) all.delete(name)
-      // When a step was first known is its time.
-      else if (before === undefined) all.set(name, now)
-      else if (!TIMES.includes(name)) all.set(name, imagesOf(name, before, now) ?? now)
-    })
-  }
-  return all
-}
-
-function imagesOf(name: string, before: Uint8Array, now: Uint8Array): Uint8Array | null {
-  const joined = joinedImages(valueOf(before), valueOf(now))
-  return joined === null ? null : item(name, joined)
-}
-
-/** Of an item, its last field. */
-function valueOf(bytes: Uint8Array): string {
-  const fields = new Fields(bytes)
-  fields.next()
-  const inner = Buffer.from(bytes.buffer, bytes.byteOffset + fields.from, fields.to - fields.from)
-  const parts = new Fields(inner)
-  while (parts.next()) if (parts.to === inner.length) return inner.toString('utf8', parts.from, parts.to)
-  return ''
-}
-
-function eachItem(items: Buffer, call: (name: string, begin: number, end: number) => void): void {
-  const fields = new Fields(items)
-  while (fields.next()) {
-    // Its first field is its name.
-    const name = new Fields(items.subarray(fields.from, fields.to))
-    name.next()
-    call(items.toString('utf8', fields.from + name.from, fields.from + name.to), fields.begin, fields.to)
-  }
 }
 
 /** Of a history record whose content is there: the number in its first field. */

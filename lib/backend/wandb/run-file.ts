@@ -17,8 +17,8 @@ interface Mark {
   over?: { status: string | null; from: number }
 }
 
-/** How much live delivery has to send. */
-export type Totals = { points?: number; assets?: number }
+/** How much live delivery has to send, and the points that sorting the file has skipped. */
+export type Totals = { points?: number; assets?: number; downsampled?: number }
 
 /** The last records: those of `exit` say that the run is over. */
 export interface Ending {
@@ -30,7 +30,7 @@ export interface Ending {
 export interface Closing {
   status: string
   /** Writes what is in the old file, in the order in which W&B wants it. `read`: from a record on. */
-  rewrite: (read: (at: number) => AsyncIterable<LogRecord>, out: LogWriter) => Promise<void>
+  rewrite: (read: (at: number) => AsyncIterable<LogRecord>, out: LogWriter) => Promise<Totals>
   last: () => Ending
 }
 
@@ -66,6 +66,12 @@ export class RunFile {
 
   get size(): number {
     return this.end
+  }
+
+  /** Grows with each row, histogram and asset. */
+  get written(): number {
+    const { rows = 0, counts = 0 } = this.mark.upTo
+    return rows + counts + (this.total('assets') ?? 0)
   }
 
   /** Null until the file is open. */
@@ -142,13 +148,12 @@ export class RunFile {
     return this.tried(async () => {
       const old = await this.opened()
       if (this.mark.over?.status === status) return
-      const { upTo } = this.mark
       const unfinished = `${this.path}.new`
       const file = await open(unfinished, 'w+')
       const out = new LogWriter(file)
       let mark: Mark
       try {
-        await rewrite((at) => recordsOf(old, at, this.end), out)
+        const upTo = this.totalsWith(await rewrite((at) => recordsOf(old, at, this.end), out))
         const { before, exit } = last()
         await out.add(marked(before, JSON.stringify({ upTo } satisfies Mark)))
         await out.flush()

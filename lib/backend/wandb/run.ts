@@ -3,7 +3,6 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { monotonicMs } from '../../base/clock.ts'
 import { WANDB_LOOK_MS, WANDB_PROVENANCE_MS, WANDB_TELL_MS } from './limits.ts'
-import { omissionText } from '../../record/omissions.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import type { BackendPlace, Cursor, Frontier, Outcome, Receipt } from '../port.ts'
 import { unpacked } from './core-batches.ts'
@@ -17,6 +16,7 @@ import {
   configRecord, environmentRecord, fileRecord, headerRecord, item, metricRecord, OF_WANDB, runRecord,
   summaryRecord,
 } from './core-records.ts'
+import { STEP_AXIS } from './core-step.ts'
 import { summaryOf, type Newest } from './core-summary.ts'
 import { pointsIn } from './live/core-read.ts'
 import { Follower } from './live/follower.ts'
@@ -26,7 +26,7 @@ import {
 import { CallError, WandbServer } from './live/server.ts'
 import { NO_PROGRAM, programOf, whyOffline, type WandbAccess } from './login.ts'
 import { rewriteHistory } from './rewrite.ts'
-import { RunFile, type Ending, type Totals } from './run-file.ts'
+import { RunFile, type Ending } from './run-file.ts'
 import { Upload } from './upload.ts'
 
 const REQUIREMENTS = 'requirements.txt'
@@ -35,6 +35,16 @@ const SWITCHED = 'upload-at-end.txt'
 const ONE_PER_STEP = "the automatic metrics count faster than the script's steps, and live delivery sends "
   + 'one of their values per step; set RANKZERO_WANDB_UPLOAD=end to send all of them'
 
+/**
+ * How the run file reaches W&B. `live` becomes `switched` if the server refuses our requests. `end` and
+ * `switched` become `continued` if the server has lines already, which `wandb sync` would repeat.
+ */
+type Delivery =
+  /** Our own client sends the file, which is never sorted: while the run goes on, or at its end. */
+  | { is: 'live' | 'continued'; follower: Follower }
+  /** `wandb sync` uploads the sorted file. `isSynced`: it has uploaded the file as it is. */
+  | { is: 'end' | 'switched'; isSynced: boolean }
+
 /** The run as W&B has it: its file, what is told of it meanwhile, and the way by which it is delivered. */
 export class WandbRun {
   readonly file: RunFile
@@ -42,8 +52,7 @@ export class WandbRun {
   private readonly dir: string
   private readonly access: WandbAccess
   private readonly upload: Upload
-  /** Of a live run, and of one that has gone on after `wandb sync`. Its file is never sorted. */
-  private follower: Follower | null = null
+  private delivery: Delivery
   private picture: RunStatus | null = null
   private told = ''
   private readonly toldAxes = new Map<string, string>()
@@ -52,9 +61,8 @@ export class WandbRun {
   private lacksProgram: boolean | null = null
   private readonly offline = whyOffline(process.env)
   private readonly wasWritten: boolean
-  private switched: string
-  /** `wandb sync` has uploaded the file as it is. */
-  private isSynced: boolean
+  /** Why the run is not live any more; ''. */
+  private switchWarning: string
   /** The file has all rows that were written to it. A new file in its place would overwrite W&B's lines. */
   private isIntact = false
   /** After the end: what is left to `rankzero sync`, and what to `wandb sync` by hand; ''. */
@@ -70,14 +78,17 @@ export class WandbRun {
     this.file = new RunFile(path, () => this.facts())
     this.wasWritten = existsSync(path)
     const note = join(this.dir, SWITCHED)
-    this.switched = existsSync(note) ? readFileSync(note, 'utf8') || 'the run is uploaded when it ends' : ''
+    const isSwitched = existsSync(note)
+    this.switchWarning = isSwitched ? readFileSync(note, 'utf8') || 'the run is uploaded when it ends' : ''
     const position = readPosition(this.dir)
-    if (this.isLive || position !== null) this.follow(position ?? (this.wasWritten ? null : firstPosition()))
-    this.isSynced = this.follower === null && this.upload.isSynced
+    if (place['upload'] === 'live' && !isSwitched) {
+      this.delivery = this.following('live', position ?? (this.wasWritten ? null : firstPosition()))
+    } else if (position !== null) this.delivery = this.following('continued', position)
+    else this.delivery = { is: isSwitched ? 'switched' : 'end', isSynced: this.upload.isSynced }
   }
 
-  private get isLive(): boolean {
-    return this.place['upload'] === 'live' && this.switched === ''
+  private get follower(): Follower | null {
+    return 'follower' in this.delivery ? this.delivery.follower : null
   }
 
   /** Null while `wandb sync` delivers the run. */
@@ -90,11 +101,10 @@ export class WandbRun {
   }
 
   get warning(): string {
-    const { points: count = 0, names = [] } = this.follower?.history?.skipped ?? {}
-    const unit = this.isLive ? 'media value' : 'value'
-    const skipped = count === 0 ? '' : omissionText({ cause: 'late', unit, count, names: [...names] })
-    const thinned = (this.follower?.history?.downsampled.points ?? 0) > 0 ? ONE_PER_STEP : ''
-    return [this.switched, skipped, thinned, this.unfinished, this.notUploaded].filter(Boolean).join('; ')
+    // A wandb script gets no more of them from `wandb sync`.
+    const isThinned = (this.follower?.history?.downsampled.points ?? 0) > 0 && !this.picture?.dropIn
+    const thinned = isThinned ? ONE_PER_STEP : ''
+    return [this.switchWarning, thinned, this.unfinished, this.notUploaded].filter(Boolean).join('; ')
   }
 
   get notice(): string {
@@ -102,7 +112,7 @@ export class WandbRun {
     if (picture === null) return ''
     const renaming = renamingText(givenProject(picture.project, place), givenTags(place, picture.tags),
       picture.group, jobTypeOf(picture))
-    return [renaming, this.switched].filter(Boolean).join('; ')
+    return [renaming, this.switchWarning].filter(Boolean).join('; ')
   }
 
   /** The wandb command is looked for once, as soon as the job's Python is known. */
@@ -126,13 +136,19 @@ export class WandbRun {
     return file.hasEnded && !upload.isAtWork() && !upload.hasReachedRun ? upload.command : null
   }
 
-  receipt(of: keyof Totals): Receipt | null {
-    const { follower } = this
-    if (follower !== null && this.isLive) return follower.receipt(of)
+  receipt(of: 'points' | 'assets'): Receipt | null {
+    const { delivery } = this
+    if (delivery.is === 'live') return delivery.follower.receipt(of)
     // In offline mode, the file is the destination.
-    const isDelivered = follower?.isComplete ?? (this.isSynced || this.offline !== '')
-    const late = of === 'points' ? follower?.history?.late : undefined
-    return { pending: isDelivered ? 0 : Infinity, ...late !== undefined && late.points > 0 && { late } }
+    const isDelivered = 'follower' in delivery ? delivery.follower.isComplete
+      : delivery.isSynced || this.offline !== ''
+    const pending = isDelivered ? 0 : Infinity
+    if (of === 'assets') return { pending }
+    const sorted = this.file.total('downsampled')
+    // Without the file's count, the receipt would forget earlier omissions.
+    if (sorted === null && this.wasWritten) return null
+    const points = (sorted ?? 0) + (this.follower?.history?.downsampled.points ?? 0)
+    return { pending, ...points > 0 && { downsampled: { points, names: ['torch/*'] } } }
   }
 
   async open(stream: string, cursor: Cursor): Promise<Outcome> {
@@ -142,18 +158,18 @@ export class WandbRun {
   }
 
   write(stream: string, batch: Uint8Array): Promise<Outcome> {
-    this.isSynced = false
-    const isCounted = this.isLive && stream === 'rows'
+    this.setSynced(false)
+    const isCounted = this.delivery.is === 'live' && stream === 'rows'
     return this.file.write(stream, batch, isCounted ? { points: pointsIn(unpacked(batch).records) } : {})
   }
 
   addAsset(records: readonly Uint8Array[]): Promise<Outcome> {
-    this.isSynced = false
-    return this.file.tell(records, this.isLive ? { assets: 1 } : {})
+    this.setSynced(false)
+    return this.file.tell(records, this.delivery.is === 'live' ? { assets: 1 } : {})
   }
 
   passed(frontier: Frontier): void {
-    if (this.isLive && this.isIntact) this.follower?.passed(frontier)
+    if (this.delivery.is === 'live' && this.isIntact) this.delivery.follower.passed(frontier)
   }
 
   status(picture: RunStatus): void {
@@ -182,10 +198,10 @@ export class WandbRun {
   async end(status: string): Promise<Outcome> {
     if (this.picture === null) return { is: 'later', message: "the run's metadata is not available yet" }
     const picture = this.picture = { ...this.picture, status: this.picture.status ?? status }
-    const { follower } = this
+    const { delivery, follower } = this
     const outcome = await (follower?.end(status) ?? this.endByUpload(picture, status))
     // The other way of delivery has taken over.
-    return this.follower === follower ? outcome : this.end(status)
+    return this.delivery === delivery ? outcome : this.end(status)
   }
 
   /** Something is missing; what is there can be brought by hand. */
@@ -204,11 +220,16 @@ export class WandbRun {
     void this.file.close()
   }
 
-  private follow(position: Position | null): void {
+  private setSynced(isSynced: boolean): void {
+    if ('isSynced' in this.delivery) this.delivery.isSynced = isSynced
+  }
+
+  private following(is: 'live' | 'continued', position: Position | null): Delivery {
     const { place, file, picture } = this
     const refused = (message: string): void => this.switchToEnd(message)
-    this.follower = new Follower({ place, file, server: new WandbServer(this.access), position, refused })
-    if (picture !== null) this.follower.status(picture)
+    const follower = new Follower({ place, file, server: new WandbServer(this.access), position, refused })
+    if (picture !== null) follower.status(picture)
+    return { is, follower }
   }
 
   /** Our requests have never met the real service, so the official upload is the safety net. */
@@ -223,15 +244,15 @@ export class WandbRun {
       return // The next refusal tries again, and its fault is shown meanwhile.
     }
     this.follower?.close()
-    this.follower = null
-    this.switched = warning
+    this.delivery = { is: 'switched', isSynced: false }
+    this.switchWarning = warning
   }
 
   private async endByUpload(picture: RunStatus, status: string): Promise<Outcome> {
     const { upload } = this
     if (upload.isAtWork()) return { is: 'wait', afterMs: WANDB_LOOK_MS }
     const result = this.file.closedAs === status ? upload.result() : null
-    this.isSynced = result?.is === 'done'
+    this.setSynced(result?.is === 'done')
     if (result !== null) return result
     const obstacle = await this.lookForUploadedLines(picture)
     if (obstacle !== null) return obstacle
@@ -251,7 +272,7 @@ export class WandbRun {
     try {
       const stored = await server.storedLines(runPathOf(picture, this.place))
       if (!hasLines(stored)) return null
-      this.follow(positionAfterUpload(stored))
+      this.delivery = this.following('continued', positionAfterUpload(stored))
       return { is: 'wait', afterMs: 0 }
     } catch (error) {
       if (!this.upload.hasReachedRun) return null
@@ -284,7 +305,10 @@ export class WandbRun {
         }
         const axes = axesOf(picture)
         for (const [name, axis] of axes) await out.add(metricRecord(name, axis))
-        newest = await rewriteHistory(read, LOG_HEAD.length, out, axes)
+        const isWandbScript = picture.dropIn?.name === 'wandb'
+        const sorted = await rewriteHistory(read, LOG_HEAD.length, out, { axes, isWandbScript })
+        newest = sorted.newest
+        return { downsampled: sorted.downsampled }
       },
       last: () => endingOf(picture, status, newest),
     })
@@ -295,5 +319,5 @@ function endingOf(picture: RunStatus, status: string, newest: ReadonlyMap<string
   const summary = summaryOf(newest, picture, secondsOf(picture))
   const abandoned = [...newest.keys()].filter((name) => !summary.has(name))
   const items = [...summary].map(([name, json]) => item(name, json))
-  return { before: summaryRecord(items, abandoned), exit: endOf(status, picture) }
+  return { before: summaryRecord(items, [...abandoned, STEP_AXIS]), exit: endOf(status, picture) }
 }

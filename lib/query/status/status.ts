@@ -26,7 +26,7 @@ import { continuationsOf } from '../../state/rewinds/continuations.ts'
 import { isInherited } from '../../state/membership/members.ts'
 import { mainTest, outcomeOf, roleViews, type Outcome } from '../../state/outcome.ts'
 import { roleField, roleOf } from '../../state/membership/roles.ts'
-import { byRole } from '../../state/session-facts.ts'
+import { byRole, dropInField } from '../../state/session-facts.ts'
 import { stageOf } from '../../state/stage.ts'
 import { trialOf } from '../../state/trial.ts'
 import type { InstanceBooks, MemberView } from '../../state/types.ts'
@@ -131,7 +131,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     ...damages.length === 0 ? {} : { damages }, ranks: largestWorldSize(state.roster, state.timeline),
     ledger: { entries: state.pos, ...identityOf(ledgerPath(dir)) },
     ...launchViews(state.timeline), ...continuationsOf(state), ...stageOf(state), ...historyFields(state),
-    ...roles.length > 0 && { roles }, ...forkOf(state),
+    ...roles.length > 0 && { roles }, ...forkOf(state), ...dropInField(state),
     ...times, ...queuedField(lifetimes, times.trial?.endedAt ?? times.endedAt), updatedAt: now,
     ...goodputField(state, workers, { startedAt, endedAt: times.trial?.endedAt ?? times.endedAt }),
     ...phasesField(state.findings.totals.get(PHASE_TIMES)),

@@ -4,6 +4,7 @@
  * Metrics that count the same thing end together: none is more than one of its own intervals behind. They
  * form a step axis. A step refers to the slowest axis that has reached it, because that keeps the most data.
  */
+import { AUTOMATIC } from '../../record/automatic-metrics.ts'
 import { firstOf, type Family, type Member, type Rank } from '../model.ts'
 
 /** The highest step that counts in one pass of a process. */
@@ -24,9 +25,7 @@ export interface Axes {
   automatic: Axis | null
 }
 
-export const AUTOMATIC: ReadonlySet<string> = new Set(
-  ['step_ms', 'data_ms', 'lr', 'grad_norm', 'gpu_memory_gb', 'loss'].map((name) => `torch/${name}`),
-)
+export { AUTOMATIC }
 
 export const isAutomaticMetric = (name: string): boolean => AUTOMATIC.has(name)
 

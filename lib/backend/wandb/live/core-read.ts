@@ -1,17 +1,17 @@
 /** Reads back the records of a run file (../core-records.ts), for live delivery. Pure. */
-import type { Frontier } from '../../port.ts'
 import { Fields, FILES, FOOTER, HISTORY, METRIC, OUTPUT, OWN, STATS, SUMMARY } from '../core-records.ts'
+import type { Release } from './core-release.ts'
 
 export interface Item {
   name: string
   json: string
   /** Only of rows, in a run with a stored upload mode. */
-  row?: { points: number; amends: boolean }
+  row?: { points: number }
 }
 
 export type FileRecord =
   | { is: 'history'; items: Item[] }
-  | { is: 'frontier'; frontier: Frontier }
+  | { is: 'frontier'; frontier: Release }
   | { is: 'axis'; name: string; axis: string }
   | { is: 'console' | 'events'; lines: string[] }
   | { is: 'file'; name: string }
@@ -39,13 +39,13 @@ function itemOf(data: Buffer): Item {
   for (const fields = new Fields(data); fields.next();) {
     const text = data.toString('utf8', fields.from, fields.to)
     if (fields.number === 1) item.name = text
-    else if (fields.number === OWN) item.row = { points: Number(text.slice(1)), amends: text.startsWith('=') }
+    else if (fields.number === OWN) item.row = { points: Number(text.slice(1)) }
     else item.json = text
   }
   return item
 }
 
-const itemsOf = (data: Buffer, number: number): Item[] => Array.from(fieldsOf(data, number), itemOf)
+export const itemsOf = (data: Buffer, number: number): Item[] => Array.from(fieldsOf(data, number), itemOf)
 
 /** A record's timestamp in ms. It has two varint fields: seconds, then nanoseconds. */
 function timeOf(content: Buffer): number {
@@ -82,8 +82,8 @@ function eventLine(content: Buffer, startedAt: number): string {
 function frontierOf(content: Buffer): FileRecord {
   const text = textOf(content, OWN)
   if (text === '') return { is: 'other' }
-  const { step, ahead } = JSON.parse(text) as { step: number | null; ahead: string[] }
-  return { is: 'frontier', frontier: { step: step ?? Infinity, ahead } }
+  const stored = JSON.parse(text) as Omit<Release, 'step'> & { step: number | null }
+  return { is: 'frontier', frontier: { ...stored, step: stored.step ?? Infinity } }
 }
 
 /** @param startedAt When the run began, in ms since the epoch. */

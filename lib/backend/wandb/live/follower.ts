@@ -12,6 +12,7 @@ import { WANDB_HEARTBEAT_MS, WANDB_LEAVE_MS, WANDB_LOOK_MS, WANDB_SEND_MS } from
 import { unsupportedText } from '../login.ts'
 import type { BackgroundLog } from './background.ts'
 import { Failures } from './failures.ts'
+import { releaseText } from './core-release.ts'
 import { isAsset } from './core-run-info.ts'
 import { firstPosition, recoveredPosition, type Position } from './position.ts'
 import { Sender, type Route } from './sender.ts'
@@ -132,10 +133,9 @@ export class Follower {
     if (this.#sender === null) return { pending: Infinity }
     const { position, history } = this.#sender
     if (of === 'assets') return { pending: total - position.assets + position.files.filter(isAsset).length }
-    const { late, downsampled } = history
+    const { downsampled } = history
     return {
-      pending: this.isComplete ? 0 : total - position.points - late.points - downsampled.points,
-      ...(late.points > 0 && { late }),
+      pending: this.isComplete ? 0 : total - position.points - downsampled.points,
       ...(downsampled.points > 0 && { downsampled }),
     }
   }
@@ -237,7 +237,7 @@ export class Follower {
   /** Writes the frontier and new axes into the file, so that the lines depend on the file alone. */
   async #mark(frontier: Frontier): Promise<Outcome> {
     const axes = [...axesOf(this.#status)].filter(([name, axis]) => this.#markedAxes.get(name) !== axis)
-    const text = JSON.stringify(frontier)
+    const text = releaseText(frontier, this.#status, this.#options.file.written)
     if (text === this.#marked && axes.length === 0) return { is: 'done' }
     const records = [...axes.map(([name, axis]) => metricRecord(name, axis)), frontierRecord(text)]
     const outcome = await this.#options.file.tell(records)

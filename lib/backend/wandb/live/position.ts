@@ -5,13 +5,15 @@ import { join } from 'node:path'
 import { syncNames } from '../../append-file.ts'
 import { LOG_HEAD } from '../core-log.ts'
 import { noLines, type Chunk, type LineCounts } from './core-chunks.ts'
-import { emptyHistory, type SavedHistory } from './core-history.ts'
+import { emptyHistory, fromFormat1, type HistoryOfFormat1, type SavedHistory } from './core-saved-history.ts'
 import type { RunPath, StoredLines } from './server.ts'
 
 export interface Position {
-  format: 1
+  format: 2
   /** The first byte of the run file that is not read. */
   at: number
+  /** The records before this byte are read for the second time, for their history alone. */
+  repeatsTo: number
   history: SavedHistory
   /** The number of the next line that the file gives, and how many the server had without this position. */
   offsets: LineCounts
@@ -46,8 +48,9 @@ export interface Position {
 export const positionPath = (dir: string): string => join(dir, 'position.json')
 
 export const firstPosition = (): Position => ({
-  format: 1,
+  format: 2,
   at: LOG_HEAD.length,
+  repeatsTo: 0,
   history: emptyHistory(),
   offsets: noLines(),
   found: noLines(),
@@ -86,8 +89,17 @@ export const positionAfterUpload = ({ counts, lastStep }: StoredLines): Position
 /** Null if it is missing or damaged. */
 export function readPosition(dir: string): Position | null {
   try {
-    const stored = JSON.parse(readFileSync(positionPath(dir), 'utf8')) as { format?: unknown }
-    return stored.format === 1 ? (stored as Position) : null
+    const stored = JSON.parse(readFileSync(positionPath(dir), 'utf8')) as {
+      format?: unknown
+      history?: unknown
+    }
+    if (stored.format !== 1) return stored.format === 2 ? (stored as Position) : null
+    return {
+      ...firstPosition(),
+      ...stored,
+      format: 2,
+      history: fromFormat1(stored.history as HistoryOfFormat1),
+    }
   } catch {
     return null
   }

@@ -13,6 +13,7 @@ import { monotonicMs } from '../../../base/clock.ts'
 import type { RunStatus } from '../../../record/run-status.ts'
 import type { BackendPlace } from '../../port.ts'
 import { runPathOf } from '../core-facts.ts'
+import { LOG_HEAD } from '../core-log.ts'
 import { WANDB_FILES_AT_ONCE, WANDB_READ_BYTES, WANDB_SEND_MS } from '../limits.ts'
 import type { RunFile } from '../run-file.ts'
 import { BackgroundLog, takeOver, versionOf } from './background.ts'
@@ -125,10 +126,14 @@ export class Sender {
     const lines: Record<Stream, Line[]> = { history: [], events: [], console: [] }
     for (const { data, end } of await file.read(position.at, WANDB_READ_BYTES)) {
       const record = readRecord(data, Number(place['at']))
-      if ('lines' in record) for (const text of record.lines) lines[record.is].push({ text, points: 0 })
+      if (end <= position.repeatsTo) for (const line of this.history.repeat(record)) lines.history.push(line)
+      else if ('lines' in record) for (const text of record.lines) lines[record.is].push({ text, points: 0 })
       else for (const line of this.#take(record)) lines.history.push(line)
       position.at = end
       this.#isSaved = false
+      if (!this.history.beginsRepeat()) continue
+      Object.assign(position, { at: LOG_HEAD.length, repeatsTo: end })
+      break
     }
     const parts = STREAMS.map((stream) => {
       const first = position.offsets[stream]
