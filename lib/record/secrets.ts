@@ -9,12 +9,16 @@ import {
   Evidence, evidenceFor, HIDDEN, isSecretValue, isWords, NAME_CHARS_MAX, NAME_ENDING, VALUE_CHARS_MAX,
 } from './secret-names.ts'
 
+/** A Comet key that ends in its server, as Base64 of a JSON object. */
+const COMET_SUFFIXED = '(?:sa-)?[A-Za-z0-9]{25}(?:[A-Za-z0-9]{39})?\\*eyJ[\\w+/-]{8,}={0,2}'
+
 /** Formats that issuers give their keys so that scanners find them. */
 const KEY_FORMATS = [
   'A[KS]IA[0-9A-Z]{16}', 'AIza[\\w-]{30,}', 'gh[oprsu]_\\w{20,}', 'github_pat_\\w{20,}', 'glpat-[\\w-]{16,}',
   'hf_[A-Za-z0-9]{16,}', '(?:sk|pypi|nvapi)-(?=[\\w-]{0,80}?[A-Za-z0-9]{16})[\\w-]+', 'sk_live_\\w{16,}',
   'xox[a-z]-[\\w-]{10,}', 'npm_[A-Za-z0-9]{30,}', 'dapi[0-9a-f]{32}', 'gsk_[A-Za-z0-9]{30,}',
   'wandb_v1_\\w{30,}', 'ya29\\.[\\w-]{20,}', 'eyJ[\\w-]{8,}\\.eyJ[\\w-]{8,}\\.[\\w-]*',
+  COMET_SUFFIXED, 'sa-[A-Za-z0-9]{25}(?![A-Za-z0-9])',
 ]
 
 /** Secrets that need no name. The first group of each is the text before the secret, and is kept. */
@@ -252,8 +256,8 @@ const PATCH_SECRET_CHARS_MIN = 6
 const isCode = ({ value, isQuoted }: NamedSecret): boolean =>
   !isQuoted && (/[.([]/.test(value) || !isSecretValue(value, Evidence.opaque))
 
-/** Comet's API keys have no prefix, and may end in their server. Scripts pass them by position. */
-const COMET_KEY = /(?<![\w/+-])[A-Za-z0-9]{25}(?:\*[\w+/=-]+|(?![\w/+=-]))/g
+/** Personal Comet keys have no prefix, and 25 or, if old, 64 characters. Scripts pass them by position. */
+const COMET_KEY = /(?<![\w/+-])[A-Za-z0-9]{25}(?:[A-Za-z0-9]{39})?(?:\*[\w+/=-]+|(?![\w/+=-]))/g
 /** A string in parentheses, in triple quotes, with a prefix, or on the next line. */
 const ODD_LITERAL = new RegExp(String.raw`^(?:["']\]? *:|(?:["']\])?(?:: ?[\w[\]| ]{1,30}?)? *=)[ \t]*`
   + String.raw`(?:[(\\\r\n][\s(]*[rbu]{0,2}["']|[rbu]{1,2}["']|"{3}|'{3})`, 'i')

@@ -8,7 +8,7 @@ import { readCometPoints } from '../../lib/query/streams/comet-point-reader.ts'
 import { readRows } from '../../lib/query/streams/row-reader.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { redactDocument } from '../../lib/record/redaction.ts'
-import { sourceWithoutSecrets } from '../../lib/record/secrets.ts'
+import { sourceWithoutSecrets, withoutSecrets } from '../../lib/record/secrets.ts'
 import { EAGER, replayed } from '../state/archive-kit.ts'
 import type { Desk } from '../state/desk.ts'
 import { finalRows, launchOf, newDesk } from '../state/resume-desk.ts'
@@ -116,6 +116,18 @@ it.each([
   expect([assets.at(-1)?.n, desk.state.runMetadata.assetCount]).toEqual([expected.length, expected.length])
 })
 
+it.each([
+  ['sa-q7RtY2mXw9LpZ4vBn8KcD3fHs', '***'],
+  ['sa-q7RtY2mXw9LpZ4vBn8KcD3fHs*eyJiYXNlVXJsIjoiaCJ9', '***'],
+  ['q7RtY2mXw9LpZ4vBn8KcD3fHs*eyJiYXNlVXJsIjoiaGkifQ==', '***'],
+  [`${'q7RtY2mXw9LpZ4vB'.repeat(4)}*eyJiYXNlVXJsIjoiaCJ9`, '***'],
+  ['q7RtY2mXw9LpZ4vBn8KcD3fHs*scale', null],
+  ['sa-east-1', null],
+  ['sa-DataCollatorWithPaddingV2', null],
+])('masks a Comet key that identifies itself in any text: %s', (text, masked) => {
+  expect(withoutSecrets({ note: `use ${text} here` })).toEqual({ note: `use ${masked ?? text} here` })
+})
+
 describe('the source for the Code tab', () => {
   it.each([
     ['Experiment(api_key="%s", project_name="p")', 'hunter22'],
@@ -123,6 +135,8 @@ describe('the source for the Code tab', () => {
     ['login = {"password": "%s"}', 'hunter22'],
     ['# The old one was %s.', 'q7RtY2mXw9LpZ4vBn8KcD3fHs'],
     ['keys = ["%s"]', 'q7RtY2mXw9LpZ4vBn8KcD3fHs*eyJiYXNlVXJsIjoiaCJ9'],
+    ['keys = {"ci": "%s"}', 'sa-q7RtY2mXw9LpZ4vBn8KcD3fHs'],
+    ['keys = {"old": "%s"}', 'q7RtY2mXw9LpZ4vB'.repeat(4)],
     ['db = "postgres://%s@host/db"', 'me:hunter22'],
     ['load("%s")', `hf_${'aB3'.repeat(9)}`],
   ])('masks %s', (template, secret) => {
@@ -135,6 +149,7 @@ describe('the source for the Code tab', () => {
     'Experiment(api_key=os.environ["COMET_API_KEY"], token=args.token)',
     'token = tokenizer(text)\npassword = None\nheaders = {"Authorization": f"Bearer {token}"}',
     'def load(api_key: str = None):\n    """Loads."""\n    if not api_key:\n        "no key"',
+    `DIGEST = "${'0123456789abcdef'.repeat(4)}"`,
     'model = BertForTokenClassification(DataCollatorWithPaddingV2)',
   ])('keeps %s', (source) => {
     expect(sourceWithoutSecrets(source)).toBe(source)
