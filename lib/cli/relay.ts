@@ -7,7 +7,7 @@ import { resolveKeys } from '../config/keys.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { say } from '../base/terminal.ts'
 import { ownCli } from '../daemon/spawn.ts'
-import { checkNames } from './options/backend-names.ts'
+import { addBackends, checkNames } from './options/backend-names.ts'
 import { command, dirOf, type Exit, type Shared } from './define.ts'
 import { commandSources } from './options/sources.ts'
 
@@ -21,7 +21,8 @@ interface Flags extends Shared {
 export const relayCommand = (exit: Exit): Command => command('relay')
   .description('Rebuild the runs that the kafka backend wrote to a topic, and deliver them from this host.')
   .option('--topic <T>', 'Topic to read (default: RANKZERO_KAFKA_TOPIC, or rankzero)')
-  .option('--backend <B,...>', 'Backends to deliver the runs to, in addition to their run directories')
+  .option('--backend <B,...>', 'Backends to deliver the runs to, in addition to their run directories',
+    addBackends)
   .option('--partitions <N,...>', 'Read only these partitions, so that several relays can share a topic')
   .option('--until-end', 'Exit once the whole topic has been read and every run has ended')
   .addHelpText('after', `

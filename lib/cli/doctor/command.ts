@@ -3,7 +3,7 @@ import type { BackendCheck } from '../../backend/index.ts'
 import { findSetting } from '../../config/find.ts'
 import { printableAll } from '../../base/printable.ts'
 import { withoutSecrets } from '../../record/secrets.ts'
-import { checkNames } from '../options/backend-names.ts'
+import { addBackends, checkNames } from '../options/backend-names.ts'
 import { command, dirOf, type Shared } from '../define.ts'
 import type { Diagnosis } from './index.ts'
 import { style, table } from '../io/output.ts'
@@ -16,7 +16,7 @@ interface Flags extends Shared {
 
 export const doctorCommand = (): Command => command('doctor')
   .description('Show which rank a process would get here and why, and find problems that affect runs.')
-  .option('--backend <B,...>', 'Also check the connection to these backends')
+  .option('--backend <B,...>', 'Also check the connection to these backends', addBackends)
   .option('--json', 'Print one JSON object')
   .addHelpText('after', `
 The report shows the rank, the world size and the variables that set them; launcher and Python versions;

@@ -1,6 +1,10 @@
 import { BACKENDS } from '../../backend/index.ts'
 import { RankzeroError } from '../../base/errors.ts'
 
+/** The parser of `--backend`, which may be repeated. */
+export const addBackends = (names: string, earlier?: string): string =>
+  earlier === undefined ? names : `${earlier},${names}`
+
 /** @throws RankzeroError USAGE. */
 export function checkNames(backends: readonly string[]): void {
   const unknown = backends.find((name) => !BACKENDS.includes(name))

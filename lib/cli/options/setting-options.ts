@@ -2,6 +2,7 @@
 import { Option, type Command } from 'commander'
 import { fileNameOf, settingOf, shownDefault } from '../../config/find.ts'
 import { SECTIONS, SETTING_NAMES, type SettingName } from '../../config/settings.ts'
+import { addBackends } from './backend-names.ts'
 
 /** Every command has them. */
 export const SHARED = ['dir', 'config'] as const satisfies SettingName[]
@@ -38,7 +39,8 @@ function optionsOf(name: SettingName): Option[] {
   const told = ['none', 'no'].includes(usual) ? '' : ` (default: ${usual})`
   const negated = flag.replace(/^--([\w-]+).*/, '--no-$1')
   const more = no === undefined ? [] : [new Option(negated, capitalized(no))]
-  return [new Option(flag, `${capitalized(help)}${told}`), ...more]
+  const option = new Option(flag, `${capitalized(help)}${told}`)
+  return [name === 'backend' ? option.argParser(addBackends) : option, ...more]
 }
 
 /** What was typed, by the names of settings; commander has a value for options that were not, too. */
