@@ -5,7 +5,7 @@
  */
 import { readChosen, writeChosen, type Backend } from '../backend/index.ts'
 import { localBackend } from '../backend/local.ts'
-import { openBackends } from '../backend/open.ts'
+import { openBackends, type Means } from '../backend/open.ts'
 import { monotonicMs } from '../base/clock.ts'
 import { openDerived } from '../derived/index.ts'
 import { restoreState } from '../derived/snapshots.ts'
@@ -73,12 +73,13 @@ export class ReplayReporter {
 /** Opens the backends of a run and replays its ledger. A damaged ledger is set aside (aside.ts). */
 export async function restore(
   options: AggregatorOptions, won: Served, { keys, drivers, names }: Loaded, guard: KeyGuard,
+  choices: Means['choices'],
 ): Promise<Restored> {
   const { sealAfterMs, joinTimeoutMs } = options
   const { run, dir, ledger } = won
   const gate = won.lockServers && guard.gate
   const before = readChosen(ledger?.meta() ?? {})
-  const others = openBackends(drivers, before, names, { ...options, run, dir, keys, gate })
+  const others = openBackends(drivers, before, names, { ...options, run, dir, keys, gate, choices })
   const local = withDiskFaults(localBackend(dir), options, won)
   const backends = [local, ...others.backends]
   const amends = backends.some(({ rows }) => rows !== null)

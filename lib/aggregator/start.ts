@@ -7,6 +7,7 @@ import { setSegmentsAside } from '../indexer/staging.ts'
 import { fullDiskIn } from '../ledger/full-disk.ts'
 import { isNetwork, type Ledger } from '../ledger/index.ts'
 import { Lifetime } from './lifetime.ts'
+import type { TrackerChoices } from '../record/destination.ts'
 import { Session, type SessionNote } from '../session/index.ts'
 import type { State } from '../state/index.ts'
 import { Committer } from './commit.ts'
@@ -49,7 +50,10 @@ export async function replayRun(options: AggregatorOptions, served: Served): Pro
     () => session,
     () => options.closing,
   )
-  const { won: election, ...restored } = await restore(options, served, await loadFor(options, served), guard)
+  let started: Session | null = null
+  const choices = (): TrackerChoices => ({ ...started?.last.choices, cometOff: started?.last.cometOff })
+  const loaded = await loadFor(options, served)
+  const { won: election, ...restored } = await restore(options, served, loaded, guard, choices)
   const { state, latest, backends } = restored
   const { usual } = options
   const lifetime = new Lifetime(options.tell)
@@ -73,6 +77,7 @@ export async function replayRun(options: AggregatorOptions, served: Served): Pro
     },
     'state' in state.session ? (state.session as unknown as SessionNote) : null,
   )
+  started = session
   return { ...restored, election, options, lifetime, session, guard, clock, relayClock, openedAt: clock() }
 }
 

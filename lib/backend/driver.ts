@@ -2,6 +2,8 @@
 import type { Keys } from '../config/keys.ts'
 import type { BackendSettings } from '../config/settings.ts'
 import type { Connect } from '../http/index.ts'
+import type { TrackerChoices } from '../record/destination.ts'
+import type { OwnerField } from './core-destination.ts'
 import type { Backend, BackendCheck, BackendPlace } from './port.ts'
 
 export interface PlacedRun {
@@ -18,6 +20,8 @@ export interface Tools {
   settings: BackendSettings
   /** Calls a server by the CAs and into the request log of the run. */
   connect: Connect
+  /** Of the run's script, which may start after the backend. They are known before anything is sent. */
+  choices?: (() => TrackerChoices) | undefined
 }
 
 export interface Driver {
@@ -36,6 +40,8 @@ export interface Driver {
    * them by what is set then, so that a mistyped address can be corrected.
    */
   address?: readonly string[]
+  /** The field of the place that the script may override, and that `sync` corrects after a refusal. */
+  owner?: OwnerField
   /** Whether these settings are no correction of the place, although they name another server. */
   keepsAddress?: (place: BackendPlace, settings: BackendSettings) => boolean
 }

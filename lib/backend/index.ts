@@ -69,15 +69,17 @@ interface Traits {
   ofVersions?: true
   /** It gets assets and versions, and no rows. */
   filesOnly?: true
+  /** A script chooses its destination, so it gets nothing before `init()`. */
+  ofChoices?: true
 }
 
 /** Those that something is sent to. `local` is always there, and needs nothing. */
 const TRAITS = {
   jsonl: {},
   tensorboard: { ofAssets: true },
-  comet: { keys: ['cometApiKey', 'cometHeaderValue'], ofVersions: true, ofAssets: true },
+  comet: { keys: ['cometApiKey', 'cometHeaderValue'], ofVersions: true, ofAssets: true, ofChoices: true },
   mlflow: { keys: ['mlflowToken', 'mlflowPassword', 'databricksToken'], ofVersions: true, ofAssets: true },
-  wandb: { keys: ['wandbApiKey'], ofAssets: true },
+  wandb: { keys: ['wandbApiKey'], ofAssets: true, ofChoices: true },
   otlp: { keys: ['otlpHeaders', 'otlpMetricsHeaders', 'otlpLogsHeaders'] },
   kafka: { keys: ['kafkaPassword', 'kafkaToken'], ofEntries: true },
   s3: { ofAssets: true, ofVersions: true, filesOnly: true },
@@ -122,6 +124,8 @@ export const isOfEvents = (name: string): boolean => KINDS[name]?.ofEvents === t
 export const takesAssets = (name: string): boolean => KINDS[name]?.ofAssets === true
 
 export const takesVersions = (name: string): boolean => KINDS[name]?.ofVersions === true
+
+export const takesChoices = (name: string): boolean => KINDS[name]?.ofChoices === true
 
 export const takesFilesOnly = (name: string): boolean => KINDS[name]?.filesOnly === true
 

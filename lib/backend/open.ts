@@ -8,6 +8,7 @@ import { HttpClient, type Connect } from '../http/index.ts'
 import { openRequestLog, type RequestLog } from '../http/request-log.ts'
 import { readStatus } from '../ledger/run-directory.ts'
 import { blockedBackend, checkSettingsOf, deferredPlace, isDeferred, withDeferred } from './blocked.ts'
+import { isRefusal, withOwner } from './core-destination.ts'
 import type { Driver, PlacedRun, Tools } from './driver.ts'
 import {
   backendSettings, isOfEntries, isOfEvents, keysOf, loadDrivers, takesFilesOnly, type Chosen, type Drivers,
@@ -32,7 +33,7 @@ export interface Means extends Omit<Tools, 'connect'> {
 export function openBackends(
   drivers: Drivers, before: Chosen, names: readonly string[], means: Means,
 ): { backends: Backend[]; chosen: Chosen } {
-  const { run, dir, keys, debug, gate } = means
+  const { run, dir, keys, debug, gate, choices } = means
   const log = debug ? openRequestLog(join(dir, 'requests.log')) : null
   const chosen = { ...before }
   const open = (name: string, driver: Driver): Backend => {
@@ -46,7 +47,7 @@ export function openBackends(
     // Events and files in a bucket go by the run's own name, whoever has its key.
     const isKeyless = isOfEvents(name) || takesFilesOnly(name)
     const connect = connectBy(settings, log, isKeyless ? null : gate)
-    const backend = driver.open(place, { keys, settings, connect }, dir)
+    const backend = driver.open(place, { keys, settings, connect, choices }, dir)
     chosen[name] = place
     const { preflight } = driver
     if (preflight === undefined) return backend
@@ -65,15 +66,20 @@ export function openBackends(
   return { backends, chosen }
 }
 
-function corrected(name: string, driver: Driver, place: BackendPlace, run: PlacedRun): BackendPlace {
-  const status = driver.address === undefined ? null : readStatus(run.dir)
-  if (status?.state !== 'ended' || driver.keepsAddress?.(place, run.settings) === true) return place
-  const pending = status.backends.find((one) => one.name === name)?.pending ?? 0
+function corrected(name: string, driver: Driver, stored: BackendPlace, run: PlacedRun): BackendPlace {
+  const { address, owner } = driver
+  const status = (address ?? owner) === undefined ? null : readStatus(run.dir)
+  if (status?.state !== 'ended' || driver.keepsAddress?.(stored, run.settings) === true) return stored
+  const { pending = 0, fault } = status.backends.find((one) => one.name === name) ?? {}
+  const isRefused = owner !== undefined && isRefusal(fault)
+  const place = isRefused ? withOwner(stored, owner, driver.place(run)[owner] ?? '') : stored
+  if (address === undefined) return place
   const { admitted, merged, open } = status.books
   if (pending === 0 || pending < (isOfEntries(name) ? admitted : merged + open)) return place
   const given = Object.entries(driver.place(run))
-    .filter(([field, value]) => value !== '' && driver.address!.includes(field))
-  return { ...place, ...Object.fromEntries(given) }
+    .filter(([field, value]) => value !== '' && address.includes(field))
+    .filter(([field]) => field !== owner || place['corrected'] === undefined)
+  return { ...owner && { initial: stored[owner] ?? '' }, ...place, ...Object.fromEntries(given) }
 }
 
 const connectBy = (

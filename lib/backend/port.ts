@@ -57,6 +57,8 @@ export interface Backend {
   status(picture: RunStatus): boolean
   /** Finds what cannot work before anything is sent. The driver's, if it has one, replaces it. */
   preflight?(project: string): Promise<readonly Finding[]>
+  /** The workspace or entity that gets the run; '' for the default of the API key. */
+  owner?(): string
   /** What it has spent of its server's patience, and what went wrong beside rows and texts. */
   use?(): BackendUse
   /**

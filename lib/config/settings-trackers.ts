@@ -3,8 +3,11 @@ import { COMET_SERIES_POINTS } from '../base/limits.ts'
 import { COMET_CALLS, COMET_METRICS, COMET_OTHER, COMET_OUTPUT, COMET_PARAMETERS } from './limits.ts'
 import {
   bucket, choice, cometFlag, count, flag, foreign, header, key, names, path, rate, server, text,
-  trackingUri, url,
+  trackingUri, url, type Setting,
 } from './kinds.ts'
+
+const cometSwitch = (name: string, what: string): Setting<boolean> =>
+  cometFlag({ env: [`COMET_AUTO_LOG_${name}`], initial: true, help: `send Comet ${what}` })
 
 /** What backends get, too. */
 const OF_COMET = {
@@ -27,6 +30,13 @@ const OF_COMET = {
     env: ['COMET_START_ONLINE'], initial: true,
     help: 'as in the Comet SDK, `no` selects offline mode unless `offline` is set',
   }),
+  cometGitMetadata: cometSwitch('GIT_METADATA', 'the commit, branch and remote'),
+  cometEnvDetails: cometSwitch('ENV_DETAILS', 'the installed packages, host details and system metrics'),
+  cometEnvHost: cometSwitch('ENV_HOST', 'host names, the command line, and the OS and Python versions'),
+  cometEnvGpu: cometSwitch('ENV_GPU', 'GPU metrics'),
+  cometEnvCpu: cometSwitch('ENV_CPU', 'CPU and memory metrics'),
+  cometEnvNetwork: cometSwitch('ENV_NETWORK', 'network metrics'),
+  cometEnvDisk: cometSwitch('ENV_DISK', 'disk metrics'),
   cometHeaderName: header({
     env: ['COMET_ALLOW_HEADER_NAME'], initial: null,
     help: 'name of an extra HTTP header required by a gateway in front of the Comet server',

@@ -220,7 +220,7 @@ const OF_NODES = {
 const OF_BACKENDS = {
   backend: names({
     flag: '--backend <B,...>', env: ['RANKZERO_BACKEND'], initial: ['local'], handOn: ['flag', 'file'],
-    help: 'send the run to these backends',
+    help: 'send the run to these backends', more: 'A repeated flag adds to the list',
   }),
   rankSeries: choice('none', 'outliers', 'all')({
     flag: '--rank-series <which>', env: ['RANKZERO_RANK_SERIES'], initial: 'none', handOn: ['flag'],

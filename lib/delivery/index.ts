@@ -153,7 +153,7 @@ export class Outboxes {
         versionBytes: backend.versions?.progress?.().bytes ?? 0, offline: this.isOffline(backend),
         archive: backend.archive?.path() ?? null,
         ageMs: since === null ? null : Math.round(monotonicMs() - since),
-        use: own.length > 0 ? budget ?? null : null, warning, calls, link,
+        use: own.length > 0 ? budget ?? null : null, warning, calls, link, owner: backend.owner?.(),
       }
     })
   }

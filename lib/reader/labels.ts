@@ -10,6 +10,8 @@ export interface Labels {
   key: string
   name: string
   aliases?: string[]
+  cometKey?: string
+  cometWorkspace?: string
 }
 
 /** In the order of `runs`, without those that have no readable status yet. */
@@ -35,11 +37,14 @@ function readLabels(dir: string, catalog: Catalog<Labels> | null): Labels | null
     const key = readEndpoint(dir)?.key
     return key === undefined ? null : { project: 'default', key, name }
   }
+  const cometWorkspace = status.backends?.find((one) => one.name === 'comet')?.owner
   const labels = {
     project: status.project,
     key: status.key,
     name,
     ...(status.aliases && { aliases: status.aliases }),
+    ...(status.cometKey && { cometKey: status.cometKey }),
+    ...(cometWorkspace && { cometWorkspace }),
   }
   if (!hasUnreadableEdits(dir)) catalog?.add(dir, fingerprint, labels, [])
   return labels

@@ -5,6 +5,7 @@
  * Invariants: seq counts the records of one instance from 1 without gaps; a value is an IEEE double.
  * It does not encode bytes (journal, wire) and does not decide anything (aggregator).
  */
+import type { TrackerChoices } from './destination.ts'
 import { isUnmatched } from './call-mark.ts'
 import type { StopEvent } from './stop.ts'
 
@@ -78,6 +79,8 @@ export interface Bodies {
     alias?: string
     /** Set by the wandb drop-in. `resumeFrom`: the last step that the script's `resume_from` keeps. */
     dropIn?: { name: 'wandb'; resumeFrom?: number }
+    /** Of a drop-in's script. */
+    choices?: TrackerChoices
     /** Whether a launcher's restart or a Slurm requeue started the process. Earlier clients omit it. */
     restarted?: boolean
     /** Whether to continue the run that has `key`. */

@@ -34,6 +34,8 @@ export interface RunStatus {
   aliases?: string[]
   /** Present if its newest ranks log through the wandb drop-in. `resumeFrom`: the step of `resume_from`. */
   dropIn?: { name: 'wandb'; resumeFrom?: number }
+  /** Its experiment key at Comet. Absent if that derives from `key`. */
+  cometKey?: string
   project: string
   name: string
   /** Run directory. */
@@ -229,6 +231,8 @@ export interface BackendStatus {
   warning?: string
   /** Where people see the run there. */
   link?: string
+  /** The Comet workspace or W&B entity; absent for the default of the API key. */
+  owner?: string
 }
 
 export interface CallsStatus {

@@ -6,11 +6,13 @@
  * them; an explicit key is held from before the first backend opens until after the last one closed.
  * It does not decide when to drain (core-session.ts) nor how the run ended (core-status.ts).
  */
+import { isDeepStrictEqual } from 'node:util'
 import { Mutex } from 'async-mutex'
 import { RankzeroError } from '../base/errors.ts'
 import {
   acquireKey, collision, type Etcd, type Holder, type KeyHold, type KeyRequest,
 } from '../lock/index.ts'
+import { mergeChoices, type TrackerChoices } from '../record/destination.ts'
 import { checkTransition, type SessionState } from './core-session.ts'
 import type { FinalStatus } from './core-status.ts'
 import { ALIASES_MAX } from './limits.ts'
@@ -23,6 +25,12 @@ export interface SessionNote {
   name: string
   /** Other IDs that its drop-ins have accepted. They find the run, and are not locked. */
   aliases?: string[]
+  /**
+   * Absent in a run that an earlier release began. It stays where it is at the trackers: its Comet key
+   * derives from its run key, and its script chooses no destination.
+   */
+  choices?: Omit<TrackerChoices, 'cometOff'>
+  cometOff?: string[]
   /** Term of the key's lock, 0 for a generated key, which needs none. */
   keyTerm: number
   /** The key came from a flag, the environment or init(), not from us. */
@@ -73,7 +81,7 @@ export class Session {
     const { project, name, run } = options
     this.options = options
     const unsaid = { keyTerm: 0, explicit: false, status: null, reason: null }
-    const fresh: SessionNote = { state: 'closed', key: run, project, name, ...unsaid }
+    const fresh: SessionNote = { state: 'closed', key: run, project, name, choices: {}, ...unsaid }
     this.note = last ?? fresh
   }
 
@@ -142,6 +150,17 @@ export class Session {
         if (!(error instanceof RankzeroError) || error.code !== 'COLLISION') throw error
         await this.move('refused', { reason: error.message })
       }
+    })
+  }
+
+  addChoices(added: TrackerChoices): Promise<void> {
+    return this.mutex.runExclusive(async () => {
+      const { choices: known, cometOff, state } = this.note
+      const { cometOff: off, ...destinations } = mergeChoices({ ...known, cometOff }, added)
+      const note = { ...this.note, ...known && { choices: destinations }, ...off && { cometOff: off } }
+      if (state === 'ended' || isDeepStrictEqual(note, this.note)) return
+      this.note = note
+      await this.options.commit(note)
     })
   }
 

@@ -4,6 +4,7 @@ import { parseHost } from '../rank/index.ts'
 import type { Bodies, Origin } from '../record/index.ts'
 import type { EndFacts } from '../session/core-ends.ts'
 import type { DrainFacts } from '../session/core-session.ts'
+import { choicesIn, mergeChoices, type TrackerChoices } from '../record/destination.ts'
 import { asksForName } from './membership/archive-summary.ts'
 import { isInherited } from './membership/members.ts'
 import type { State } from './index.ts'
@@ -138,6 +139,17 @@ export function dropInField({ roster }: State): Pick<Bodies['open'], 'dropIn'> {
   if (newest === undefined) return {}
   const resumeFrom = saidBy(newest)?.resumeFrom
   return { dropIn: { name: 'wandb', ...typeof resumeFrom === 'number' && { resumeFrom } } }
+}
+
+/** What the drop-ins' scripts have chosen. A later job may turn more off, but does not move the run. */
+export function choicesOf({ roster, archives }: State): TrackerChoices {
+  const opened = roster.recent.filter((one) => !isInherited(one)).map((one) => one.unpack())
+    .filter(({ origin, open }) => origin.role === 'worker' && open !== null)
+  const firstJob = archives.all.length === 0 ? opened[0]?.origin.meeting : undefined
+  return opened.filter(({ open }) => open?.['choices'] !== undefined).reduce((all, { origin, open }) => {
+    const own = choicesIn(open?.['choices'])
+    return mergeChoices(all, origin.meeting === firstJob ? own : { cometOff: own.cometOff })
+  }, {})
 }
 
 /** What init() asked for, as far as no flag or variable has said it. */

@@ -125,10 +125,10 @@ describe('backend comet', () => {
     expect((await holder.ended).code).toBe(0)
     await until('the end of the first', 60_000, () => place.picture(first)?.state === 'ended')
     const { desk } = server
-    for (const [run, key] of [[first, 'mine'], [refused, 'other']] as const) {
-      const view = await desk.experiment(cometKey(key))
+    for (const run of [first, refused]) {
+      const view = await desk.experiment(cometKey(run))
       expect(view).toMatchObject({ state: 'ended', others: { 'rankzero run': run } })
-      const { values, twice } = contentsOf(await desk.series(cometKey(key)))
+      const { values, twice } = contentsOf(await desk.series(cometKey(run)))
       expect([twice, values]).toEqual([0, wantedOf(place.rows(run))])
     }
     expect(await desk.experiments()).toHaveLength(2)

@@ -9,7 +9,9 @@ import { arrived, contentsOf, expectWhole, train, wantedOf } from './kit.ts'
 import { begin, place, server } from './stage.ts'
 
 const RANKS = 64
-const SHARED = ['--key', 'shared', '--exit-timeout', '120']
+/** Only a run key of Comet's form names the experiment of several runs. */
+const KEY = 'shared'.repeat(6)
+const SHARED = ['--key', KEY, '--exit-timeout', '120']
 const DROPIN = `import os
 from rankzero.comet import Experiment
 
@@ -28,7 +30,8 @@ describe('one key', () => {
     const done = await place.run(['run', ...flags, '--', PYTHON, script], envOf(place))
     expect(done.code, done.stderr).toBe(0)
     const { view, twice } = await expectWhole(server.desk, place)
-    expect([view.key, view.project, view.state, twice]).toEqual([cometKey('shared'), 'digits', 'ended', 0])
+    const key = cometKey(place.status().run)
+    expect([view.key, view.project, view.state, twice]).toEqual([key, 'digits', 'ended', 0])
     expect(view.others).toMatchObject({ 'rankzero ranks': RANKS, 'rankzero status': 'finished' })
     expect(view.others).not.toHaveProperty('rankzero earlier runs')
     const of = (metric: string): unknown[] => place.rows('latest', '--metric', metric)
@@ -72,11 +75,12 @@ describe('one key', () => {
     await ended(first)
     const [one, two] = place.runs()
     expect(await server.desk.experiments()).toHaveLength(2)
-    for (const [key, run] of [['shared', one], ['shared-2', two]] as const) {
+    for (const [key, run] of [[KEY, one], [`${KEY}-2`, two]] as const) {
+      const own = run === one ? KEY : cometKey(run!)
       expect(place.status(run)).toMatchObject({ key, state: 'ended', status: 'finished' })
-      const view = await server.desk.experiment(cometKey(key))
+      const view = await server.desk.experiment(own)
       expect(view).toMatchObject({ state: 'ended', resumed: 0, others: { 'rankzero run': run } })
-      const { values, twice } = contentsOf(await server.desk.series(cometKey(key)))
+      const { values, twice } = contentsOf(await server.desk.series(own))
       expect([twice, values]).toEqual([0, wantedOf(place.rows(run))])
     }
   }, 180_000)

@@ -20,7 +20,8 @@ it.each([
   }
   const http = { call } as unknown as Http
   const extras = { view: () => null, upload: vi.fn<() => Promise<never>>() }
-  const experiment = new Experiment({ http, apiKey: { value: 'key' }, workspace: null, tags: [], ...extras })
+  const experiment = new Experiment({ http, apiKey: { value: 'key' },
+    workspace: () => null, off: () => [], tags: [], ...extras })
   experiment.status(unknown({ run: 'run', dir: '' }))
   void experiment.open('row')
   await vi.advanceTimersByTimeAsync(100)

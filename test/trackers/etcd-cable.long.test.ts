@@ -5,11 +5,13 @@
  */
 import { join } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
-import { cometKey } from '../../lib/backend/comet/core-names.ts'
 import { cometPlace, train } from '../comet/kit.ts'
 import { keyStart, type Entry } from '../comet/log.ts'
 import { CLI, sleep, until, type Place, type Started } from '../scenario/harness.ts'
 import { hosts, type Hosts } from '../setup/netns.ts'
+
+/** It has Comet's form, so both machines would write to one experiment. */
+const SHARED = 'shared'.repeat(6)
 
 const KEYS = ['', 'aaaaKey00000000000000001', 'bbbbKey00000000000000001'] as const
 const STANDIN = join(import.meta.dirname, '../comet/run.js')
@@ -52,10 +54,10 @@ it('nothing that was on its way arrives after the other machine has begun', asyn
       RANKZERO_SHM_DIR: '/dev/shm/rz',
     })
     const env = { ...place.env, ...place.endless, T_RATE: '20' }
-    return net.start(i, [process.execPath, CLI, ...train(1, '--key', 'shared', ...more)], env, place.root)
+    return net.start(i, [process.execPath, CLI, ...train(1, '--key', SHARED, ...more)], env, place.root)
   }
   const heard = async (i: 1 | 2): Promise<Entry[]> => (await log())
-    .filter(({ key, experiment }) => key === keyStart(KEYS[i]) && experiment === cometKey('shared'))
+    .filter(({ key, experiment }) => key === keyStart(KEYS[i]) && experiment === SHARED)
   const first = start(1)
   while ((await heard(1)).filter(({ kind }) => kind === 'metric').length < 3) await sleep(200)
   const second = start(2, '--on-collision', 'wait')

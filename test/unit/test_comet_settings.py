@@ -171,9 +171,9 @@ class Values(CometTest):
         ours = {**comet, "RANKZERO_COMET_URL": "https://b.example/", "RANKZERO_WORKSPACE": "ours"}
         for env, workspace, project, url in [
             ({}, None, None, "https://www.comet.com/default/general/k"),
-            (comet, None, "a/b c", "https://a.example/theirs/a%2Fb%20c/k"),
+            (comet, "theirs", "a/b c", "https://a.example/theirs/a%2Fb%20c/k"),
             (comet, "given", "p", "https://a.example/given/p/k"),
-            (ours, "given", "p", "https://b.example/ours/p/k"),
+            (ours, "ours", "p", "https://b.example/ours/p/k"),
         ]:
             with self.subTest(url=url), mock.patch.dict(os.environ, env):
                 self.assertEqual(settings.url_of(workspace, project, "k"), url)

@@ -1,6 +1,5 @@
 """Mistakes that get one line with their cause and remedy, and similar scripts that get none."""
 
-import json
 import os
 import sys
 from pathlib import Path
@@ -70,34 +69,6 @@ class TensorBoardTest(HintTest):
         printed = [self.train("s3://user:secret@bucket/logs", steps) for steps in ([0, 1], [5, 6])]
         self.assertIn("--resume", printed[1])
         self.assertNotIn("bucket", printed[1])
-
-
-class WandbSettingsTest(HintTest):
-    def test_an_ignored_project_is_reported(self):
-        self.use(mock.patch.multiple(wandb, run=None, config={}, summary={}))
-        for folder in ("wandb", "runs/named"):
-            os.makedirs(folder)
-        Path("runs/named/status.json").write_text(json.dumps({"project": "flag"}))
-        project = b"[default]\nentity = team\nproject = voices\n"
-        for content, options, env, is_reported in [
-            (project, {}, {}, True),
-            (project, {"project": "voices"}, {}, False),
-            (project, {}, {"WANDB_PROJECT": "voices"}, False),
-            (project, {}, {"RANKZERO_RUN": "named"}, False),
-            (project, {"mode": "disabled"}, {}, False),
-            (b"[default]\nentity = team\n", {}, {}, False),
-            (b"\xff\nproject", {}, {}, False),
-        ]:
-            with self.subTest((content, options, env)), mock.patch.dict(os.environ, env):
-                Path("wandb/settings").write_bytes(content)
-                with wandb.init(**options) as run:
-                    self.assertEqual(
-                        run.project == "default", "project" not in options and "WANDB_PROJECT" not in env
-                    )
-                printed = self.take_stderr()
-                self.assertEqual("wandb/settings" in printed and "WANDB_PROJECT" in printed, is_reported)
-                self.assertEqual(printed.count("\n"), is_reported)
-                self.assertNotIn("voices", printed)
 
 
 class ArgumentsTest(HintTest):

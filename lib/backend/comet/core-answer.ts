@@ -14,7 +14,7 @@ import type { Outcome } from '../port.ts'
 export const SERVER_VARIABLE = 'COMET_URL_OVERRIDE'
 
 export const EXISTS = 90999
-const NO_SUCH_API_KEY = 90212
+export const NO_SUCH_API_KEY = 90212
 /** An experiment has as many images, text samples, histograms, models … of them as it may have, for good. */
 const FULL = [7000001, 7000012, 7000013, 7000014, 7000015, 7000016, 7000017, 7000018]
 

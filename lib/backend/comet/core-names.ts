@@ -2,12 +2,14 @@
 import { sha256 } from '../../rank/sha256.ts'
 import { COMET_NAME_CHARS_MAX, COMET_TEXT_CHARS_MAX } from './limits.ts'
 
-/** Experiment keys are global to the server: one that fits is used, any other by the start of its digest. */
-export const cometKey = (key: string): string =>
-  /^[0-9A-Za-z]{32,50}$/.test(key) ? key : sha256(key).slice(0, 40)
+export { cometKey } from '../../record/comet-key.ts'
 
 /** Comet's own name for what belongs to no project. */
 export const projectOf = (project: string): string => project === 'default' ? 'general' : project
+
+/** Of a handshake's `focusUrl`, which ends in `WORKSPACE/PROJECT/`, perhaps followed by the key. */
+export const workspaceIn = (url: unknown, key: string): string | null =>
+  /^https?:\/\/.+\/([\w.-]+)\/[^/]+\/$/.exec(String(url).replace(key, ''))?.[1] ?? null
 
 /** Root of the server, of what COMET_URL_OVERRIDE or a key names. */
 export const rootOf = (url: string): string => url.replace(/\/+$/, '').replace(/\/clientlib$/, '')

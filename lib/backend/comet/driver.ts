@@ -1,6 +1,8 @@
 import { rereaderOf, type Key } from '../../config/keys.ts'
-import type { Settings } from '../../config/settings.ts'
+import type { BackendSettings, Settings } from '../../config/settings.ts'
+import { mergeChoices, type TrackerChoices } from '../../record/destination.ts'
 import type { Driver, Tools } from '../driver.ts'
+import { SWITCHES } from './core-switches.ts'
 import { apiKeyOf } from './http.ts'
 import { checkComet, cometBackend, usableKey, type CometAccess } from './index.ts'
 
@@ -17,6 +19,10 @@ function accessOf({ keys, settings: { cometHeaderName: name }, connect }: Tools)
 
 const rateText = ({ max, windowMs }: Settings['cometCalls']): string => `${max}/${windowMs}`
 
+const switchedOff = (settings: BackendSettings): string[] =>
+  Object.entries(SWITCHES)
+    .flatMap(([setting, name]) => settings[setting as keyof typeof SWITCHES] ? [] : name)
+
 export const driver: Driver = {
   place: ({ settings }) => ({
     server: settings.cometUrl ?? '', workspace: settings.workspace ?? '', tags: settings.tags.join(','),
@@ -24,8 +30,14 @@ export const driver: Driver = {
     calls: rateText(settings.cometCalls), metric: rateText(settings.cometMetrics),
     parameter: rateText(settings.cometParameters), output: rateText(settings.cometOutput),
     other: rateText(settings.cometOther), points: `${settings.cometPoints}`,
+    off: switchedOff(settings).join(','),
   }),
   address: ['server', 'workspace'],
-  open: (place, tools, dir) => cometBackend(place, dir, accessOf(tools)),
+  owner: 'workspace',
+  open(place, tools, dir) {
+    const off = [...(place['off'] ?? '').split(',').filter(Boolean), ...switchedOff(tools.settings)]
+    const choices = (): TrackerChoices => mergeChoices(tools.choices?.() ?? {}, { cometOff: off })
+    return cometBackend(place, dir, accessOf(tools), choices)
+  },
   check: (place, project, tools) => checkComet(place, project, accessOf(tools)),
 }

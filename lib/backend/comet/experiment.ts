@@ -15,13 +15,18 @@ import { codeAsset, sourcesOf } from './core-code.ts'
 import { factsOf, failureText, tellings, type Facts } from './core-facts.ts'
 import { cometKey, projectOf } from './core-names.ts'
 import { beat, clearThrottled, PARAMETERS, report, type Handle, type Request } from './core-requests.ts'
+import { permittedSamples, permittedStatus } from './core-switches.ts'
+import type { MetricValue } from './core-values.ts'
 import type { Http } from './http.ts'
 import { Meeting, type Tried } from './meeting.ts'
 
 export interface ExperimentOptions {
   http: Http
   apiKey: Key
-  workspace: string | null
+  /** Null: the default of the API key. */
+  workspace: () => string | null
+  /** Comet's switches that are off. */
+  off: () => readonly string[]
   tags: readonly string[]
   /** Null in a run without labels. */
   view: () => CometExtras | null
@@ -44,6 +49,8 @@ export class Experiment {
   private ended: string | null = null
   /** Null: it is not open. */
   handle: Handle | null = null
+  /** As the server has named it. */
+  workspace: string | null = null
   private opening: Promise<Outcome> | null = null
   private known: Facts = new Map()
   private timer: NodeJS.Timeout | null = null
@@ -72,7 +79,7 @@ export class Experiment {
   }
 
   get key(): string {
-    return cometKey(this.picture?.key ?? '')
+    return this.picture?.cometKey ?? cometKey(this.picture?.key ?? '')
   }
 
   status(picture: RunStatus): void {
@@ -99,7 +106,7 @@ export class Experiment {
     this.over(status)
     const told = await this.tell(signal)
     if (isOpen(told)) return told
-    const { handle, picture } = this
+    const { handle, shown: picture } = this
     if (handle === null) return { is: 'later', message: 'the Comet backend is not open' }
     // Comet keeps the crash that an earlier job of the run has reported.
     const isResumed = picture?.continuations?.some(({ follows }) => (follows?.jobs ?? 0) > 0) === true
@@ -147,8 +154,17 @@ export class Experiment {
       + 'run'
   }
 
+  private get shown(): RunStatus | null {
+    return this.picture && permittedStatus(this.picture, this.options.off())
+  }
+
+  /** The system metrics that Comet may get. */
+  permitted(samples: readonly MetricValue[]): MetricValue[] {
+    return permittedSamples(samples, this.options.off(), this.run)
+  }
+
   facts(): Facts {
-    const { picture, options: { tags } } = this
+    const { shown: picture, options: { tags } } = this
     return picture === null ? new Map() : factsOf(picture, tags, this.earlier, this.view())
   }
 
@@ -158,10 +174,10 @@ export class Experiment {
 
   /** experiment.json of an archive. */
   archiveHead(): string {
-    const { picture, options: { workspace, tags } } = this
+    const { shown: picture, options: { workspace, tags } } = this
     if (picture === null) throw new Error("the run's metadata is not available yet")
     const all = [...new Set([...tags, ...picture.tags ?? []])]
-    return experimentJson(this.key, workspace, projectOf(picture.project), all, picture)
+    return experimentJson(this.key, workspace(), projectOf(picture.project), all, picture)
   }
 
   /** The end comes with what is missing; until then it does not look as if it ran. */
@@ -196,6 +212,7 @@ export class Experiment {
     const met = await this.meeting.meet(picture, this.key)
     if ('is' in met) return met
     this.handle = met.handle
+    this.workspace = met.workspace
     this.uploaded = met.uploaded
     this.earlier = met.earlier
     this.isThrottled ||= met.isThrottled

@@ -18,9 +18,11 @@ import { COMET_SERIES_POINTS } from '../../base/limits.ts'
 import {
   COMET_AGE_MS, COMET_BATCH_BYTES, COMET_METRICS_BATCH, COMET_OUTPUT_BATCH, COMET_CHECK_MS,
 } from './limits.ts'
+import type { TrackerChoices } from '../../record/destination.ts'
 import { contentOfAsset } from '../../record/index.ts'
 import { AssetWriter } from '../asset-writer.ts'
 import { Budget, burstOf } from '../core-budget.ts'
+import { ownerOf } from '../core-destination.ts'
 import { encoded, type RankSeries } from '../core-series.ts'
 import type {
   Archive, Backend, BackendCheck, BackendPlace, Capabilities, Leftover, Pace, StreamCounts, StreamPoint,
@@ -65,24 +67,30 @@ export const usableKey = (key: Key): Key => 'value' in key && key.value.startsWi
     + '…] } in ~/.rankzero/config.json',
 } : key
 
-export function cometBackend(place: BackendPlace, dir: string, access: CometAccess): Backend {
+export function cometBackend(
+  place: BackendPlace, dir: string, access: CometAccess, choices: () => TrackerChoices = () => ({}),
+): Backend {
   const { key } = access
+  const owner = (): string => ownerOf(place, 'workspace', choices().cometWorkspace)
   const rates = Object.fromEntries(BUDGETS.map((kind) => [kind, rateOf(place[kind])])) as Rates
   let lazy: Parts | null = null
   let quietMs = Infinity
   let view: ExperimentOptions['view'] = () => null
   const parts = (): Parts => {
-    lazy ??= make(place, dir, access, new Budget(rates, quietMs, monotonicMs()), () => view())
+    lazy ??= make(place, dir, access, new Budget(rates, quietMs, monotonicMs()), {
+      view: () => view(), workspace: () => owner() || null, off: () => choices().cometOff ?? [],
+    })
     return lazy
   }
   const pace = (): Pace => parts().budget.pace(batches.singly ? 'calls' : 'metric', monotonicMs())
   const batches = new Batches(() => parts().experiment)
   const uploads = new Uploads(() => parts().experiment, dirname(dir))
   const assets = new AssetWriter(uploads, dirname(dir))
-  const domain = `comet ${serverOf(place, key)} ${place['workspace'] ?? ''}`
+  const domainOf = (workspace = ''): string => `comet ${serverOf(place, key)} ${workspace}`
   return {
     name: 'comet',
-    domain,
+    domain: domainOf(place['workspace']),
+    owner: () => lazy?.experiment.workspace ?? owner(),
     announce: (_, quiet) => { quietMs = quiet },
     useView: (given) => { view = given },
     status(picture) {
@@ -96,12 +104,12 @@ export function cometBackend(place: BackendPlace, dir: string, access: CometAcce
       const warning = warnings.filter((text) => text !== '').join('; ')
       return { budget: budget.use('calls', monotonicMs()), fault, warning, calls: http.client.calls.view() }
     },
-    preflight: () => preflight(parts().http, key, place['workspace'] || null),
+    preflight: () => preflight(parts().http, key, owner),
     hurry: (isPatient) => parts().budget.hurry(isPatient),
     rows: { ...rowWriter(() => parts().experiment, batches, place, rates), pace },
     texts: textWriter(() => parts().experiment, batches, rates),
     assets,
-    versions: versionWriter(() => parts().experiment, dirname(dir), domain),
+    versions: versionWriter(() => parts().experiment, dirname(dir), () => domainOf(owner())),
     counts: countsWriter(() => parts().experiment, uploads),
     systems: { ...valueWriter(() => parts().experiment, 'system', systemOf, place, rates), pace },
     points: { ...valueWriter(() => parts().experiment, 'point', pointValues, place, rates), pace },
@@ -129,7 +137,7 @@ const serverOf = (place: BackendPlace, key: Key): string =>
 
 function make(
   place: BackendPlace, dir: string, { key, ...more }: CometAccess, budget: Parts['budget'],
-  view: ExperimentOptions['view'],
+  chosen: Pick<ExperimentOptions, 'view' | 'workspace' | 'off'>,
 ): Parts {
   const http = new Http({
     server: rootOf(serverOf(place, key)), apiKey: apiKeyOf(key), budget, ...more,
@@ -138,7 +146,7 @@ function make(
   const tags = (place['tags'] ?? '').split(',').filter((tag) => tag !== '')
   const code = new Uploads(() => experiment, dirname(dir))
   const experiment: Experiment = new Experiment({
-    http, apiKey: key, workspace: place['workspace'] || null, tags, view,
+    http, apiKey: key, tags, ...chosen,
     upload: (asset, signal, text) => code.send(asset, signal, text),
   })
   return { budget, http, experiment }
@@ -186,9 +194,17 @@ function valueWriter<Item>(
     encode: (item) => encoded(valuesOf(item)),
     pack: (parts) => encoder.encode(metricsBody(experiment().key, textsOf(parts))),
     open: () => experiment().open(kind),
-    write: (bytes, signal, isFound) => batches.metrics(bytes, signal, isFound),
+    write: (bytes, signal, isFound) =>
+      batches.metrics(kind === 'system' ? permittedBatch(experiment(), bytes) : bytes, signal, isFound),
     end: () => Promise.resolve({ is: 'done' }),
   }
+}
+
+/** Not in `encode`: a batch must keep its bytes, although a later job may turn more off. */
+function permittedBatch(experiment: Experiment, bytes: Uint8Array): Uint8Array {
+  const { values } = JSON.parse(decoder.decode(bytes)) as { values: MetricValue[] }
+  const texts = experiment.permitted(values).map((value) => JSON.stringify(value))
+  return encoder.encode(metricsBody(experiment.key, texts))
 }
 
 function textWriter(experiment: () => Experiment, batches: Batches, rates: Rates): Writer<StreamText> {
@@ -202,11 +218,11 @@ function textWriter(experiment: () => Experiment, batches: Batches, rates: Rates
   }
 }
 
-const versionWriter = (experiment: () => Experiment, parent: string, domain: string): VersionWriter =>
+const versionWriter = (experiment: () => Experiment, parent: string, domain: () => string): VersionWriter =>
   new VersionWriter({
     get sentBytes() { return experiment().sentBytes },
     open: () => experiment().open('asset'),
-    send: (stored, signal) => withReceipt(parent, domain, stored.version, (receiptFile) =>
+    send: (stored, signal) => withReceipt(parent, domain(), stored.version, (receiptFile) =>
       new VersionUpload({ ...stored, experiment: experiment(), parent, receiptFile, signal }).send()),
   }, parent)
 
@@ -230,7 +246,7 @@ function archiveOf(experiment: () => Experiment, place: BackendPlace, dir: strin
         yield outputLine(lineOf(one.text))
       } else if ('system' in one) {
         extent.system = one.system.n
-        for (const value of systemOf(one.system)) yield metricLine(value) ?? ''
+        for (const value of experiment().permitted(systemOf(one.system))) yield metricLine(value) ?? ''
       } else if ('point' in one) {
         extent.point = one.point.n
         yield metricLine(pointValue(one.point)) ?? ''
@@ -286,7 +302,7 @@ const textsOf = (parts: readonly Uint8Array[]): string[] =>
 
 const error = (what: string, remedy = ''): Finding[] => [{ level: 'error', what, remedy }]
 
-async function preflight(http: Http, key: Key, workspace: string | null): Promise<Finding[]> {
+async function preflight(http: Http, key: Key, owner: () => string): Promise<Finding[]> {
   if ('why' in key) return error(key.why)
   const { server } = http.client
   const got = await http.call(askWorkspaces, AbortSignal.timeout(COMET_CHECK_MS))
@@ -300,7 +316,8 @@ async function preflight(http: Http, key: Key, workspace: string | null): Promis
   if (!Array.isArray(names)) {
     return error(`${server} does not respond like a Comet server: ${said}`, `check ${SERVER_VARIABLE}`)
   }
-  if (workspace === null || names.includes(workspace)) return []
+  const workspace = owner()
+  if (workspace === '' || names.includes(workspace)) return []
   return error(
     `the API key has no access to workspace ${workspace}`,
     `set --workspace or COMET_WORKSPACE to one of: ${names.join(', ')}`,

@@ -2,12 +2,13 @@ import { wallMs } from '../../base/clock.ts'
 import { isAnswer } from '../../http/core-answer.ts'
 import { COMET_HELD_RETRY_MS } from './limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
+import { refusalText } from '../core-destination.ts'
 import { isOpen, Steps } from '../core-steps.ts'
 import type { Outcome } from '../port.ts'
-import { codeOf, EXISTS } from './core-answer.ts'
+import { codeOf, EXISTS, NO_SUCH_API_KEY } from './core-answer.ts'
 import { extentOf, type Extent } from './core-archive.ts'
 import { earlierOf, ownerOf } from './core-facts.ts'
-import { projectOf } from './core-names.ts'
+import { projectOf, workspaceIn } from './core-names.ts'
 import { addRun, getRun, readOf, type Handle, type Request } from './core-requests.ts'
 import type { Got } from './http.ts'
 
@@ -16,6 +17,8 @@ export interface Tried { outcome: Outcome; got: Got }
 
 export interface Met {
   handle: Handle
+  /** Where the server has it; null if the server does not say. */
+  workspace: string | null
   /** Of an archive that was uploaded into it by other tools. */
   uploaded: Extent | null
   /** Other runs whose points it has. */
@@ -32,21 +35,23 @@ type Send = (request: Request, what: string) => Promise<Tried>
  */
 export class Meeting {
   private readonly steps = new Steps<Tried>()
-  private readonly workspace: string | null
+  private readonly workspace: () => string | null
   private readonly send: Send
 
-  constructor(workspace: string | null, send: Send) {
+  constructor(workspace: () => string | null, send: Send) {
     this.workspace = workspace
     this.send = send
   }
 
   async meet({ project, run }: RunStatus, key: string): Promise<Met | Outcome> {
-    const { steps, workspace } = this
+    const { steps } = this
+    const workspace = this.workspace()
     const target = { key, project: projectOf(project), workspace }
     const made = await steps.take(`add ${key}`, () => this.send(addRun(target, wallMs()), 'logger/add/run'))
     if ('waitMs' in made.got || codeOf(made.got) !== EXISTS) {
       steps.forget()
-      return metOf(key, made, { uploaded: null, earlier: [], isThrottled: false })
+      return refusalOf(made, workspace)
+        ?? metOf(key, made, { uploaded: null, earlier: [], isThrottled: false })
     }
     const read = (what: 'parameters' | 'log-other' | 'metadata'): Promise<Tried> =>
       steps.take(`${what} ${key}`, () => this.send(readOf(what, key), what))
@@ -73,6 +78,13 @@ export class Meeting {
   }
 }
 
+/** Null unless the server has understood the request, knows the API key, and still creates no experiment. */
+function refusalOf({ outcome, got }: Tried, workspace: string | null): Outcome | null {
+  if (!('status' in got) || got.body === null || !('message' in outcome)) return null
+  if (![400, 403, 404].includes(got.status) || codeOf(got) === NO_SUCH_API_KEY) return null
+  return { ...outcome, message: refusalText('workspace', workspace ?? '', outcome.message) }
+}
+
 const bodyOf = ({ got }: Tried): Readonly<Record<string, unknown>> | null =>
   'status' in got && got.status === 200 ? got.body : null
 
@@ -87,12 +99,14 @@ function holderOf(
   return owner === run || metadata?.['running'] !== true ? null : owner
 }
 
-function metOf(key: string, { outcome, got }: Tried, before: Omit<Met, 'handle'>): Met | Outcome {
+function metOf(
+  key: string, { outcome, got }: Tried, before: Omit<Met, 'handle' | 'workspace'>,
+): Met | Outcome {
   if (outcome.is !== 'done') return outcome
   const body = 'waitMs' in got || !isAnswer(got) ? null : got.body
   const runId = body?.['runId']
   const projectId = body?.['project_id']
   if (typeof runId !== 'string') return { is: 'later', message: 'logger/add/run: the response has no runId' }
   const handle = { key, runId, projectId: typeof projectId === 'string' ? projectId : null }
-  return { handle, ...before }
+  return { handle, workspace: workspaceIn(body?.['focusUrl'], key), ...before }
 }

@@ -1,5 +1,6 @@
 import { messageOf, RankzeroError } from '../../base/errors.ts'
 import { readUrl } from '../../config/values.ts'
+import { ownerOf } from '../core-destination.ts'
 import type { Driver, Tools } from '../driver.ts'
 import { checkLogin, checkWandb } from './check.ts'
 import { isValidEntity } from './core-names.ts'
@@ -37,7 +38,13 @@ export const driver: Driver = {
     const chosen = { wandbEntity, wandbProject, wandbUpload, tags, rankSeries }
     return placeOf(run, settings.wandbDir ?? dir, chosen)
   },
-  open: (place, tools, dir) => wandbBackend(place, dir, wandbAccessOf(tools)),
+  owner: 'entity',
+  open(place, tools, dir) {
+    const owner = (): string => ownerOf(place, 'entity', tools.choices?.().wandbEntity)
+    // The script names its entity after the backend has opened.
+    const current = { ...place, get entity() { return owner() } }
+    return { ...wandbBackend(current, dir, wandbAccessOf(tools)), owner }
+  },
   check: (place, project, tools) => checkWandb(place, project, wandbAccessOf(tools)),
   preflight: async (_place, _project, tools) =>
     ({ name: 'wandb', facts: {}, findings: await checkLogin(wandbAccessOf(tools)) }),

@@ -25,6 +25,7 @@ import {
 } from './live/position.ts'
 import { CallError, WandbServer } from './live/server.ts'
 import { NO_PROGRAM, programOf, whyOffline, type WandbAccess } from './login.ts'
+import { uploadOutcome } from './refusal.ts'
 import { rewriteHistory } from './rewrite.ts'
 import { RunFile, type Ending } from './run-file.ts'
 import { Upload } from './upload.ts'
@@ -253,7 +254,8 @@ export class WandbRun {
     if (upload.isAtWork()) return { is: 'wait', afterMs: WANDB_LOOK_MS }
     const result = this.file.closedAs === status ? upload.result() : null
     this.setSynced(result?.is === 'done')
-    if (result !== null) return result
+    const { entity = '' } = this.place
+    if (result !== null) return upload.hasReachedRun ? result : uploadOutcome(result, entity)
     const obstacle = await this.lookForUploadedLines(picture)
     if (obstacle !== null) return obstacle
     const closed = await this.finish(picture, status)

@@ -48,11 +48,13 @@ export class Upload {
   /** Why it could not be started. */
   private why = ''
 
-  constructor({ dir = '', id, upload }: BackendPlace, access: WandbAccess) {
+  constructor({ dir = '', id, upload, corrected, entity = '' }: BackendPlace, access: WandbAccess) {
     this.dir = dir
     this.file = join(dir, `run-${id}.wandb`)
     this.access = access
-    this.args = ['sync', ...upload === 'live' ? ['--include-online'] : [], dir]
+    // A closed run file still names the entity that was refused.
+    const moved = corrected === undefined ? [] : ['--entity', entity]
+    this.args = ['sync', ...upload === 'live' ? ['--include-online'] : [], ...moved, dir]
   }
 
   get command(): string {

@@ -13,17 +13,17 @@ from html import escape
 from types import SimpleNamespace
 from typing import Any, List, Mapping, Optional, Sequence, Tuple
 
+from ._compat.destinations import owner_of
 from ._compat.shims import missing, say_once
 from ._compat.wandb.config import with_files
 from ._compat.wandb.files import Artifact, Files
-from ._compat.wandb.identity import setting_of
+from ._compat.wandb.identity import entity_of, setting_of
 from ._compat.wandb.media_types import Audio, Histogram, Html, Image, Object3D, Plotly, Table, Video
 from ._compat.wandb.media_types import Media as Media
 from ._compat.wandb.metrics import Metric
 from ._compat.wandb.names import VERSION, AlertLevel, Error, Settings, errors, termwarn, util
 from ._compat.wandb.plots import Plot
 from ._compat.wandb.session import Session
-from ._compat.wandb.stored_settings import warn_of_ignored_project
 from ._compat.wandb.summary import Summary as Summary
 from ._compat.wandb.sweeps import run_agent, sweep
 from ._logger.config import Config
@@ -63,7 +63,7 @@ class Run(Files):
         self.settings = self._settings = Settings(**settings) if isinstance(settings, dict) else (
             settings or Settings()
         )
-        self.entity: str = setting_of("entity", given, settings, os.environ) or ""
+        self._entity = entity_of(given)
         self.job_type: str = setting_of("job_type", given, settings, os.environ) or ""
         self.project: str = session.described["project"] or dict(session.run._named).get("project", "default")
         self.group: str = session.described["group"] or ""
@@ -72,6 +72,11 @@ class Run(Files):
         self.start_time = time.time()
         self.starting_step = session.starting_step
         self.resumed = session.run.resumed
+
+    @property
+    def entity(self) -> str:
+        """Empty until the server has named the default entity of the API key."""
+        return owner_of(self._ours, "wandb", self._entity) or ""
 
     @property
     def config(self) -> Config:
@@ -291,9 +296,6 @@ def init(
     )
     started = Run(Session.open(given, _is_mirror), given)
     _unfinished.append(started)
-    has_project = started._described["project"] or os.getenv("RANKZERO_PROJECT")
-    if not has_project and started.project == "default" and not started.disabled and started._ours.rank == 0:
-        warn_of_ignored_project(dir)
     if (sync_tensorboard or more.get("tensorboard")) and not started.disabled:
         from .tensorboard import follow
 

@@ -8,6 +8,7 @@ import { isOfEntries, isOfEvents, takesFilesOnly } from '../../backend/index.ts'
 import { identityOf } from '../../ledger/run-directory.ts'
 import { consolePath, ledgerPath } from '../../ledger/run-paths.ts'
 import { procStart } from '../../journal/index.ts'
+import { ownCometKey } from '../../record/comet-key.ts'
 import { coordinatesOf } from '../../record/mesh.ts'
 import { SNAPSHOT_METRICS_MAX } from '../../state/limits.ts'
 import { DEFAULT_ROLE, type Origin } from '../../record/index.ts'
@@ -73,6 +74,7 @@ export interface OutboxView {
   calls: CallsStatus | null
   /** Where people see the run there. */
   link: string | null
+  owner?: string | undefined
 }
 
 /** The part of `status --json` that the ledger's entries do not tell. */
@@ -128,6 +130,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     run, key: session.key, project: session.project, name: beside.name ?? session.name,
     dir, host: hostName(), term, state: session.state, status: session.status ?? settled?.status ?? null,
     reason: session.reason, fault: fault || null, ...session.aliases?.[0] && { aliases: session.aliases },
+    ...session.choices && ownCometKey(run, session.key),
     ...damages.length === 0 ? {} : { damages }, ranks: largestWorldSize(state.roster, state.timeline),
     ledger: { entries: state.pos, ...identityOf(ledgerPath(dir)) },
     ...launchViews(state.timeline), ...continuationsOf(state), ...stageOf(state), ...historyFields(state),
@@ -242,7 +245,7 @@ function versionsOf(state: State, { name, versionBytes: bytes }: OutboxView): Ba
 /** `points`: in rows that are closed or still open; or events. */
 function backendRow(
   {
-    name, fault, sideStreamsEnded, assets, missing, offline, archive, ageMs, use, warning, calls, link,
+    name, fault, sideStreamsEnded, assets, missing, offline, archive, ageMs, use, warning, calls, link, owner,
   }: OutboxView,
   standing: Readonly<Standing>, points: number, state: string,
 ): BackendStatus {
@@ -259,7 +262,7 @@ function backendRow(
     ...assetsOf(assets),
     ...use === null ? {} : { use }, ...archive === null ? {} : { archive },
     ...missing === null ? {} : { missing }, ...warning === '' ? {} : { warning },
-    ...calls === null ? {} : { calls }, ...link === null ? {} : { link },
+    ...calls === null ? {} : { calls }, ...link === null ? {} : { link }, ...owner && { owner },
   }
 }
 

@@ -16,6 +16,7 @@ import { runPathOf } from '../core-facts.ts'
 import { LOG_HEAD } from '../core-log.ts'
 import { WANDB_FILES_AT_ONCE, WANDB_READ_BYTES, WANDB_SEND_MS } from '../limits.ts'
 import type { RunFile } from '../run-file.ts'
+import { creationError } from '../refusal.ts'
 import { BackgroundLog, takeOver, versionOf } from './background.ts'
 import { filesOf, fitted, pointsOf, split, STREAMS, type Stream } from './core-chunks.ts'
 import { History, type Line } from './core-history.ts'
@@ -100,7 +101,9 @@ export class Sender {
       const path = position.path ?? { ...runPathOf(status, place), ...(position.id && { run: position.id }) }
       // The same request would create a run again whose project was deleted.
       if (position.path !== null && monotonicMs() - this.sentAt > WANDB_SEND_MS) await server.mustExist(path)
-      position.path = await server.upsert(path, Object.fromEntries(variables))
+      position.path = await server.upsert(path, Object.fromEntries(variables)).catch((error: unknown) => {
+        throw position.path === null ? creationError(error, path.entity) : error
+      })
       for (const [name, value] of variables) position.told[name] = JSON.stringify(value)
       this.#isSaved = false
     }

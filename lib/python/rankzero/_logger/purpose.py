@@ -2,7 +2,7 @@
 
 import threading
 from contextlib import contextmanager
-from typing import Any, Iterator, NamedTuple, Optional
+from typing import Any, Iterator, Mapping, NamedTuple, Optional
 
 from .._rank.continuing import INTEGRATIONS
 
@@ -18,6 +18,8 @@ class Purpose(NamedTuple):
     """The ID by which the script knows the run."""
     is_lazy: bool = False
     """A rank may open the run only with its first value, so the ranks may do so at different steps."""
+    choices: Optional[Mapping[str, Any]] = None
+    """See `TrackerChoices` in lib/record/destination.ts."""
 
     @property
     def is_integration(self) -> bool:
@@ -42,8 +44,9 @@ def opening_for(
     config: Any = None,
     alias: Optional[str] = None,
     is_lazy: bool = False,
+    choices: Optional[Mapping[str, Any]] = None,
 ) -> Iterator[None]:
-    before, _thread.purpose = _thread.purpose, Purpose(kind, state, config, alias, is_lazy)
+    before, _thread.purpose = _thread.purpose, Purpose(kind, state, config, alias, is_lazy, choices)
     try:
         yield
     finally:

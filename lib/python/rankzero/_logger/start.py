@@ -453,6 +453,8 @@ def _begin(who: Who, place: select_run.Where, options: Mapping[str, Any]) -> Run
     request.update(stage.fields(), restarted=is_restarted(asked))
     if why.alias is not None:
         request["alias"] = why.alias
+    if why.choices:
+        request["choices"] = why.choices
     if isinstance(parent, RankzeroError) and not found.resumed:
         raise parent
     if fork is not None:

@@ -9,14 +9,13 @@ from typing import TYPE_CHECKING, Any, Callable, Dict, Iterator, List, Mapping, 
 
 from ..._base.interrupts import is_foreign
 from ..._base.settings import is_switched_off
-from ..._media.convert import comet_key
 from ...errors import RankzeroError
 from ...types import Run
 from ..shims import Missing, missing, say_once
 from . import keys, opening
 from .experiment import own_experiment
 from .names import CometException
-from .settings import url_of
+from .settings import chosen_workspace, get_config, url_of
 
 if TYPE_CHECKING:
     from ..stored_runs import StoredRun
@@ -62,7 +61,8 @@ class APIExperiment:
         labels = self._found[-1] if self._found else {}
         self.project_name = labels.get("project")
         self.name = labels.get("name") or self.key[:9]
-        self.url = url_of(None, self.project_name, self.key)
+        workspace = labels.get("cometWorkspace") or chosen_workspace(None) or get_config("comet.workspace")
+        self.url = url_of(workspace, self.project_name, self.key)
 
     def get_name(self) -> str:
         return str(self.name)
@@ -173,8 +173,6 @@ class APIExperiment:
         if len({one["project"] for one in self._found}) > 1:
             raise LookupError("several projects have this key. Use API().get_experiment() with the project")
         found, pid = self._found[-1], os.getpid()
-        if found.get("is_replaced"):
-            raise LookupError("a newer run has the same key. Give each experiment its own key")
         self._stored = None
         if pid not in _joined or _joined[pid][0] != found["dir"]:
             _leave()
@@ -236,8 +234,9 @@ class API(Missing):
         return [one for one in found if re.match(pattern or "", one.key) or re.match(pattern or "", one.name)]
 
     def _listed(self, run: "StoredRun", is_replaced: bool) -> APIExperiment:
-        labels = {**run.listed, "key": run.key, "is_replaced": is_replaced}
-        key = comet_key(run.key)
+        # By its run key, init() would find the newer run.
+        labels = {**run._labels, **run.listed, "key": run.reader.id if is_replaced else run.key}
+        key = keys.experiment_key_of({**run._labels, "key": run.key})
         return APIExperiment(self._api_key, previous_experiment=key, _found=[labels], _stored=run)
 
     def download_experiment_asset(self, experiment_key: str, asset_id: str, output_path: str) -> None:
@@ -275,7 +274,8 @@ class API(Missing):
             why = "%d local runs match, so calls on it do nothing. Pass a key, and check RANKZERO_DIR"
             say_once("comet", "experiment %s" % wanted, why % len(found))
             return Missing("comet.APIExperiment")
-        return APIExperiment(self._api_key, previous_experiment=comet_key(found[-1]["key"]), _found=found)
+        key = keys.experiment_key_of(found[-1])
+        return APIExperiment(self._api_key, previous_experiment=key, _found=found)
 
     def __getattr__(self, name: str) -> Any:
         return missing("comet", name if name.startswith("__") else "API." + name)

@@ -10,8 +10,7 @@ from ..shims import Missing
 _SWITCHES = """
     auto_histogram_activation_logging auto_histogram_gradient_logging auto_histogram_tensorboard_logging
     auto_histogram_weight_logging auto_log_co2 auto_metric_logging auto_param_logging disabled_monkey_patching
-    is_github log_env_cpu log_env_details log_env_disk log_env_gpu log_env_host log_env_network
-    log_git_metadata log_git_patch log_graph parse_args streamer_wait_completed_and_closed
+    is_github log_git_patch log_graph parse_args streamer_wait_completed_and_closed
     comet_start_sourced customer_error_reported user_provided_experiment_key
 """
 _UNSET = """

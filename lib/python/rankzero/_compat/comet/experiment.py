@@ -22,6 +22,7 @@ from ..._media.convert import comet_key
 from ...errors import RankzeroError
 from ...types import Run, SilentRun
 from .. import staging
+from ..destinations import owner_of
 from . import artifacts, opening
 from .arguments import parameters_of
 from .artifacts import Artifact
@@ -32,7 +33,7 @@ from .labels import LOCAL
 from .methods import METHODS
 from .names import ConfusionMatrix
 from .records import records_of
-from .settings import ExperimentConfig, get_config, url_of
+from .settings import ExperimentConfig, chosen_workspace, get_config, url_of
 from .values import Values
 
 SWITCHES = {
@@ -42,7 +43,13 @@ SWITCHES = {
     "log_graph": "graph",
 }
 """Arguments, and their settings below `comet.auto_log`."""
-POSITIONAL_SWITCHES = ("log_code", "log_graph", "auto_param_logging", "auto_metric_logging", "parse_args")
+DETAILS = ("git_metadata", "env_details", "env_host", "env_gpu", "env_cpu", "env_network", "env_disk")
+"""Settings that the backend obeys. Their arguments begin with `log_`."""
+POSITIONAL_SWITCHES = """
+    log_code log_graph auto_param_logging auto_metric_logging parse_args auto_output_logging log_env_details
+    log_git_metadata log_git_patch disabled log_env_gpu log_env_host display_summary log_env_cpu
+    log_env_network log_env_disk
+"""
 
 _running: Optional["Experiment"] = None
 
@@ -86,12 +93,14 @@ class Experiment(Values):
         self._placeholder_key = os.urandom(16).hex()
         self._has_waited = False
         self._labels: Dict[str, Any] = {}
-        """The name and project of the run, as of the time when its key was read."""
+        """The name, project and keys of the run, as of the time when its key was read."""
         self._backward_calls = 0
         config = get_config()
-        more = {**dict(zip(POSITIONAL_SWITCHES, switches)), **more}
+        more = {**dict(zip(POSITIONAL_SWITCHES.split(), switches)), **more}
+        disabled = more.get("disabled", disabled)
+        auto_output_logging = more.get("auto_output_logging", auto_output_logging)
         vars(self).update(inert_attributes(), config=config)
-        for name, setting in SWITCHES.items():
+        for name, setting in {**SWITCHES, **{"log_" + one: one for one in DETAILS}}.items():
             setattr(
                 self, name, config.get_bool(more.get(name, True), "comet.auto_log." + setting, True, True)
             )
@@ -107,7 +116,7 @@ class Experiment(Values):
         self.name = config["comet.start.experiment_name"]
         self.tags.update(config._list("comet.start.experiment_tags"))
         self.project_name = project_name or config["comet.project_name"]
-        self.workspace = workspace or config["comet.workspace"]
+        self._workspace = chosen_workspace(workspace)
         self.disabled = disabled or config.get_bool(None, "comet.auto_log.disable", False)
         if self.disabled:
             opening.note_disabled()
@@ -119,7 +128,7 @@ class Experiment(Values):
                 resumes,
                 project_name,
                 api_key,
-                workspace,
+                self._choices(),
                 self._offline,
                 auto_output_logging not in (None, False),
             )
@@ -130,6 +139,11 @@ class Experiment(Values):
             self._log_arguments(sys.argv[1:])
         if more.get("optimizer_data"):
             self._join_search(more["optimizer_data"])
+
+    def _choices(self) -> Dict[str, Any]:
+        off = [name for name in DETAILS if not getattr(self, "log_" + name)]
+        choices = {"cometWorkspace": self._workspace, "cometOff": off}
+        return {name: value for name, value in choices.items() if value}
 
     def _open(self, request: opening.Request) -> None:
         """A process has one run at a time: a loop over seeds makes one in each turn, and often ends none."""
@@ -377,16 +391,18 @@ class Experiment(Values):
         while True:
             key, given = self._key_of_head(), self._given_key
             # A key that was generated gives way to the one that was given, as soon as the head hears of it.
-            if key is not None and (given in (None, comet_key(key)) or key.startswith(given or "")):
-                self._key = comet_key(key)
+            own = None if key is None else self._labels.get("cometKey") or comet_key(key)
+            if key is not None and (given in (None, own, comet_key(key)) or key.startswith(given or "")):
+                self._key = own
             if self._key is not None or time.monotonic() >= until:
-                return None if key is None else comet_key(key)
+                return own
             time.sleep(0.1)
 
     def _has_key(self, key: str) -> bool:
         """A script can know a generated key only from `get_key()`."""
         given = self._given_key and comet_key(self._given_key)
-        return comet_key(key) in (self._key, self._placeholder_key, given)
+        of_run = self._key and comet_key(self._labels["key"])
+        return comet_key(key) in (self._key, self._placeholder_key, given, of_run)
 
     def _key_of_head(self) -> Optional[str]:
         run, directory = self._opened, staging.runs_directory(self._opened)
@@ -396,7 +412,7 @@ class Experiment(Values):
         try:
             picture = read_status(os.path.join(directory, run_id))
             seen = len(picture["members"]) > 0 and isinstance(picture["key"], str)
-            self._labels = {name: picture.get(name) for name in ("name", "project")}
+            self._labels = {name: picture.get(name) for name in ("name", "project", "key", "cometKey")}
         except (ValueError, KeyError, TypeError):
             return None
         return str(picture["key"]) if seen else None
@@ -435,6 +451,16 @@ class Experiment(Values):
     @property
     def alive(self) -> bool:
         return self._run is not None and self._run._state() != "ended"
+
+    @property
+    def workspace(self) -> Optional[str]:
+        """None for the default workspace of the API key."""
+        owner = owner_of(self._opened, "comet", self._workspace)
+        return (get_config("comet.workspace") if owner is None else owner) or None
+
+    @workspace.setter
+    def workspace(self, workspace: Optional[str]) -> None:
+        """As in comet_ml, assigning to it does not move the experiment."""
 
     @property
     def url(self) -> Optional[str]:

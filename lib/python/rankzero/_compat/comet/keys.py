@@ -1,4 +1,4 @@
-"""Finds the run of an experiment key: the run's key if Comet accepts that, and otherwise its digest."""
+"""Finds the run of an experiment key. See `ownCometKey` in lib/record/comet-key.ts."""
 
 import hashlib
 import json
@@ -90,9 +90,24 @@ def _runs() -> List[Summary]:
         return []
 
 
+def experiment_key_of(run: Summary) -> str:
+    return str(run.get("cometKey") or comet_key(run["key"]))
+
+
 def _runs_with(key: str) -> List[Summary]:
-    runs = ({**one, "key": key} if key in one.get("aliases", ()) else one for one in _runs())
-    return [one for one in runs if key in (one["key"], comet_key(one["key"]))]
+    """The `key` of each is what `init()` needs to continue that very run."""
+    runs = _runs()
+    found = [one for one in runs if key in (one["key"], experiment_key_of(one), *one.get("aliases", ()))]
+    # get_key() returns the digest of a given key while the aggregator is unknown.
+    found = found or [one for one in runs if key == comet_key(one["key"])]
+    newest = {(one["project"], one["key"]): one for one in runs}
+
+    def handle_of(run: Summary) -> str:
+        if newest[run["project"], run["key"]] not in found:
+            return os.path.basename(str(run["dir"]))
+        return key if key in run.get("aliases", ()) else str(run["key"])
+
+    return [{**one, "key": handle_of(one), "cometKey": experiment_key_of(one)} for one in found]
 
 
 def _is_parents(found: Summary) -> bool:

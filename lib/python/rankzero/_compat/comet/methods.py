@@ -91,7 +91,7 @@ METHODS: Dict[str, Tuple[str, str]] = {
     "test": (DIFFERENT, "see `context_manager`"),
     "train": (DIFFERENT, "see `context_manager`"),
     "unregister_callback": (MISSING, "callbacks are not supported"),
-    "url": (DIFFERENT, "built from the settings; valid only with the backend and an explicit workspace"),
+    "url": (DIFFERENT, "valid with the backend; names the default workspace only once Comet has responded"),
     "validate": (DIFFERENT, "see `context_manager`"),
 }
 
@@ -102,8 +102,9 @@ PAGE = """# comet_ml compatibility
 How the [drop-in](../guide/from-comet.md) differs from `comet_ml.Experiment` %(sdk)s, for every public
 method.
 
-Set `COMET_API_KEY` and `COMET_WORKSPACE` in the environment of `rankzero run`. The arguments `api_key` and
-`workspace` apply only without it. Under `--take comet`, the script sees a placeholder for the API key.
+Set `COMET_API_KEY` in the environment of `rankzero run`. The argument `api_key` applies only without it.
+`workspace` and the `log_git_*` and `log_env_*` switches [apply in both cases](tracker-destinations.md).
+Under `--take comet`, the script sees a placeholder for the API key.
 
 An unsupported call, or one on an ended experiment, prints one warning on stderr and does nothing.
 

@@ -10,6 +10,7 @@ from ..._logger.agent import NO_API_KEY
 from ..._logger.start import init, init_separate
 from ..._logger.status_file import read_status
 from ...types import Run
+from ..destinations import warn_if_ignored
 from ..shims import environment, say_once
 from . import keys
 from .config_files import entries
@@ -25,7 +26,8 @@ class Request(NamedTuple):
     resumes: bool
     project: Optional[str]
     api_key: Optional[str]
-    workspace: Optional[str]
+    choices: Dict[str, Any]
+    """See `TrackerChoices` in lib/record/destination.ts."""
     is_offline: bool
     capture: bool
 
@@ -36,15 +38,12 @@ def key_of(given: Optional[str], mode: Optional[str]) -> Optional[str]:
     return given or (None if mode in (None, "create") and default in _used_keys else default)
 
 
-def _for_daemons(
-    api_key: Optional[str], workspace: Optional[str], is_offline: bool
-) -> Dict[str, Optional[str]]:
+def _for_daemons(api_key: Optional[str], is_offline: bool) -> Dict[str, Optional[str]]:
     api_key = api_key or logged_in.get("COMET_API_KEY")
     return {
         "RANKZERO_BACKEND": "comet",
         "RANKZERO_OFFLINE": "yes" if is_offline else None,
         "COMET_API_KEY": None if api_key == NO_API_KEY else api_key,
-        "COMET_WORKSPACE": workspace or logged_in.get("COMET_WORKSPACE"),
     }
 
 
@@ -69,7 +68,7 @@ def note_disabled() -> None:
 def join_run(key: str, project: str, api_key: Optional[str]) -> Run:
     """Joins as an evaluation job does, whose role has no say in the status. Raises RankzeroError."""
     # The run keeps its backends. Adding Comet would upload the whole history of a local run.
-    with environment({**_for_daemons(api_key, None, False), "RANKZERO_BACKEND": None}):
+    with environment({**_for_daemons(api_key, False), "RANKZERO_BACKEND": None}):
         return init_separate(
             key=key, project=project, role="api", resume="must", capture=False, is_guest=True
         )
@@ -77,7 +76,7 @@ def join_run(key: str, project: str, api_key: Optional[str]) -> Run:
 
 def open_run(request: Request) -> Run:
     """Raises RankzeroError."""
-    for_daemons = _for_daemons(request.api_key, request.workspace, request.is_offline)
+    for_daemons = _for_daemons(request.api_key, request.is_offline)
     project = request.project or logged_in.get("COMET_PROJECT_NAME")
     options: Dict[str, Any] = {"key": request.key, "project": project}
     if request.key is not None and request.resumes:
@@ -88,7 +87,8 @@ def open_run(request: Request) -> Run:
     names = (KEY, "COMET_PROJECT_NAME") if options["key"] != request.key else ()
     hidden = {name: os.environ.pop(name) for name in names if name in os.environ}
     try:
-        with environment(for_daemons), purpose.opening_for(kind, alias=options["key"]):
+        opening = purpose.opening_for(kind, alias=options["key"], choices=request.choices)
+        with environment(for_daemons), opening:
             run = init(**options, capture=request.capture)
     finally:
         os.environ.update(hidden)
@@ -102,13 +102,5 @@ def open_run(request: Request) -> Run:
     ):
         why = "an API key in code is ignored under rankzero run: set COMET_API_KEY in its environment"
         say_once("comet", "api_key", why)
-    used = os.environ.get("RANKZERO_WORKSPACE") or get_config("comet.workspace")
-    if (
-        os.environ.get("RANKZERO_RUN")
-        and os.environ.get("COMET_API_KEY")
-        and request.workspace not in (None, used)
-    ):
-        say_once(
-            "comet", "workspace", "a workspace in code is ignored under rankzero run: set COMET_WORKSPACE"
-        )
+    warn_if_ignored(run, "comet", request.choices)
     return run

@@ -131,13 +131,18 @@ def _variable_of(name: str) -> str:
     return name.upper().replace(".", "_")
 
 
+def chosen_workspace(given: Any) -> Optional[str]:
+    """`--workspace`, the argument, `login()` or the variable. The backend reads the files itself."""
+    sources = (os.environ.get("RANKZERO_WORKSPACE"), given, logged_in.get("COMET_WORKSPACE"))
+    return next((str(one) for one in (*sources, os.environ.get("COMET_WORKSPACE")) if one), None)
+
+
 def url_of(workspace: Optional[str], project: Optional[str], key: str) -> str:
-    """Comet's address of an experiment, as far as a rank can know it without the server."""
+    """Comet's address of an experiment. Without a `workspace`, it is in the default one of the API key."""
     server = (
         os.environ.get("RANKZERO_COMET_URL") or get_config("comet.url_override") or "https://www.comet.com"
     )
     server = re.sub(r"(?<=//)[^/]*@|(/clientlib)?/*$", "", server)
-    workspace = os.environ.get("RANKZERO_WORKSPACE") or workspace or get_config("comet.workspace")
     project = "general" if project in (None, "", "default") else project  # As in the backend.
     parts = (quote(str(part or "default"), safe="") for part in (workspace, project, key))
     return "/".join((server, *parts))

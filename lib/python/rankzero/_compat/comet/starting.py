@@ -50,7 +50,7 @@ def start(
 
     Args:
         api_key: Comet's API key. Ignored under `rankzero run`.
-        workspace: Comet's workspace. Ignored under `rankzero run`.
+        workspace: Comet's workspace. Defaults to `COMET_WORKSPACE`.
         project: The project.
         project_name: Another name for `project`.
         experiment_key: The experiment to continue or create. Defaults to `COMET_EXPERIMENT_KEY`.

@@ -16,6 +16,7 @@ from ..._rank.detect import parse_owner
 from ..._rank.owner import with_mark
 from ..._rank.select_run import RESUMING
 from .names import Error, util
+from .stored_settings import stored_setting
 
 MODES = {True: "auto", "true": "auto", "1": "auto", False: None, "false": None, "0": None, "": None}
 KNOWN_MODES = (None, "allow", "must", "never", "auto")
@@ -39,6 +40,18 @@ def setting_of(name: str, given: Mapping[str, Any], settings: Any, env: Mapping[
     held = settings.get(name) if isinstance(settings, dict) else getattr(settings, name, None)
     sources = (given.get(name), held, env.get("WANDB_" + name.upper()) or None)
     return next((value for value in sources if value is not None), None)
+
+
+def entity_of(given: Mapping[str, Any]) -> Optional[str]:
+    """`given`: the arguments of `wandb.init()`."""
+    entity = setting_of("entity", given, given.get("settings"), os.environ) or stored_setting("entity")
+    return str(entity) if entity else None
+
+
+def choices_of(given: Mapping[str, Any]) -> Dict[str, Any]:
+    """See `TrackerChoices` in lib/record/destination.ts."""
+    entity = entity_of(given)
+    return {"wandbEntity": entity} if entity else {}
 
 
 def target_of(given: Mapping[str, Any], settings: Any, env: Mapping[str, str]) -> Target:

@@ -18,13 +18,15 @@ from ..._logger.status_file import read_status
 from ...errors import RankzeroError
 from ...types import Run as OurRun
 from ...types import SilentRun
+from ..destinations import warn_if_ignored
 from ..shims import say_once
 from . import media, sweeps
 from .config import WandbConfig
 from .history import History
-from .identity import Target, by_id, forget_id, setting_of, target_of
+from .identity import Target, by_id, choices_of, forget_id, setting_of, target_of
 from .metrics import Definitions, Metric
 from .names import Error, is_disabled
+from .stored_settings import stored_project
 from .summary import Summary, SummaryStore
 from .trial import Trial, Turn, logging_parent
 
@@ -121,10 +123,14 @@ class Session:
             capture = False if setting_of("console", {}, settings, os.environ) == "off" else None
             root = str(options.get("dir") or os.environ.get("WANDB_DIR"))
             own = {"config": config, "capture": capture, "dir": root if is_bucket_url(root) else None}
+            resumed_id = target.options.get("key") if target.options.get("resume") else None
+            if not described["project"] and "project" not in target.options:
+                described["project"] = stored_project(resumed_id)
             if sweeps.trial is None:
                 alias = target.options.get("key") or options.get("generated_id")
-                with opening_for("id" if target.id else "drop-in", alias=alias):
+                with opening_for("id" if target.id else "drop-in", alias=alias, choices=choices_of(options)):
                     run = _start({**described, **own, **target.options}, is_mirror)
+                warn_if_ignored(run, "wandb", choices_of(options))
             else:
                 run, turn = _start_in_trial(sweeps.trial, {**described, **own}, options)
                 target = target._replace(id=sweeps.trial.run_id) if any(turn) else target
@@ -315,7 +321,8 @@ def _start_in_trial(trial: Trial, options: Dict[str, Any], given: Mapping[str, A
     elif trial is sweeps.of_parent and trial.is_function and not turn.opens and logging_parent():
         # Only what the script has passed tells a fold from a helper of the open run.
         options = {**options, "config": given.get("config")}
-    with opening_for("side", alias=trial.run_id if turn.opens else given.get("generated_id")):
+    alias = trial.run_id if turn.opens else given.get("generated_id")
+    with opening_for("side", alias=alias, choices=choices_of(given)):
         run = _start(options, False)
     if options["config"] is not config:
         run.config.update(config)

@@ -1,36 +1,57 @@
-"""The settings files that `wandb init` writes. The stand-in does not apply them."""
+"""The settings files that `wandb init` writes, read as lib/backend/wandb/stored.ts reads them."""
 
 import os
 from contextlib import suppress
-from typing import Any
+from typing import Any, Optional
 
 from ..._logger.status_file import read_status
-from ..shims import say_once
+from ...errors import RankzeroError
 
 
-def warn_of_ignored_project(root: Any) -> None:
-    """For a run that has no project. Applying one now would separate existing runs from their resumes."""
-    root = str(root or os.environ.get("WANDB_DIR") or ".")
-    user = os.environ.get("WANDB_CONFIG_DIR") or "~/.config/wandb"
-    for folder in (os.path.join(root, ".wandb"), os.path.join(root, "wandb"), user):
-        path = os.path.normpath(os.path.join(os.path.expanduser(folder), "settings"))
-        if os.path.isfile(path) and _project_in(path) not in ("", "default") and not _job_has_project():
-            why = "the stand-in ignores the project in this file. To use it for new runs, pass project to "
-            return say_once("wandb", path, why + "wandb.init(), or set WANDB_PROJECT")
+def stored_setting(name: str) -> Optional[str]:
+    """From the file of the working directory, or else that of the user."""
+    root = os.path.expanduser(os.environ.get("WANDB_DIR") or ".")
+    local = os.path.join(root, ".wandb" if os.path.exists(os.path.join(root, ".wandb")) else "wandb")
+    user = os.path.expanduser(os.environ.get("WANDB_CONFIG_DIR") or "~/.config/wandb")
+    paths = filter(os.path.isfile, (os.path.join(folder, "settings") for folder in (local, user)))
+    return next(filter(None, (_option_in(path, name) for path in paths)), None)
 
 
-def _job_has_project() -> bool:
+def stored_project(resumed_id: Any) -> Optional[str]:
+    """The project of a run for which neither the script nor a `WANDB_*` variable names one.
+
+    Args:
+        resumed_id: The ID that the script may resume, or None.
+    """
+    project = stored_setting("project")
+    if project is None or os.environ.get("RANKZERO_PROJECT") or _job_project() not in ("default", project):
+        return None
+    return None if resumed_id and _is_only_in_default(str(resumed_id), project) else project
+
+
+def _job_project() -> str:
     """The flags of `rankzero run` do not reach the script, but show in the status of the job's run."""
     with suppress(KeyError, TypeError, ValueError):
         directory = os.path.join(os.environ["RANKZERO_DIR"], os.environ["RANKZERO_RUN"])
-        return bool(read_status(directory)["project"] != "default")
+        return str(read_status(directory)["project"])
+    return "default"
+
+
+def _is_only_in_default(key: str, project: str) -> bool:
+    """Earlier releases ignored the file. Their runs must resume, and a run key belongs to a project."""
+    from ..._reader.frames import ask_json  # Lazy, since it starts a process.
+
+    with suppress(RankzeroError):
+        runs = ask_json(["--what", "labels"])
+        projects = {one["project"] for one in runs if key in (one["key"], *one.get("aliases", ()))}
+        return "default" in projects and project not in projects
     return False
 
 
-def _project_in(path: str) -> str:
+def _option_in(path: str, name: str) -> str:
     import configparser  # Lazy, for a fast start-up.
 
     parser = configparser.RawConfigParser()
     with suppress(configparser.Error, ValueError):
         parser.read(path, encoding="utf-8")
-    return parser.get("default", "project", fallback="")
+    return parser.get("default", name, fallback="")

@@ -10,6 +10,7 @@ from typing import Any, Callable, List, Optional
 
 from ...._base.patches import replace
 from ...._base.settings import is_switched_off
+from ...destinations import owner_of
 from ...shims import Missing, say_once
 from .. import artifacts, sweeps
 from ..session import Session
@@ -47,6 +48,7 @@ def install() -> None:
     wrap(run, "_summary_get_current_summary_callback", _read_summary)
     _answer(run, "step", lambda recorder: recorder.session.step)
     _answer(run, "offline", lambda recorder: recorder.mode in ("offline", "dryrun"))
+    _answer(run, "entity", lambda recorder: owner_of(recorder.session.run, "wandb", recorder.entity) or "")
     for name in ("url", "project_url", "sweep_url"):
         _answer(run, name, _url)
     wrap(find(""), "_attach", _attach)

@@ -36,6 +36,7 @@ def options_of(settings: Any, *given: Any) -> Dict[str, Any]:
 
     return {
         "id": settings.run_id,
+        "entity": explicit("entity"),
         "project": explicit("project"),
         "name": settings.run_name,
         "notes": settings.run_notes,
@@ -62,6 +63,7 @@ class Recorder:
         self.session = Session.open({**options, **own}, is_beside)
         self.log = self.session.log
         self.mode = options.get("mode")
+        self.entity = options.get("entity")
         self.error: Optional[BaseException] = None
         """What ended the `with` block of the run."""
         self._is_beside = is_beside
