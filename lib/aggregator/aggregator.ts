@@ -10,6 +10,7 @@ import { restsOf } from '../base/cadence.ts'
 import { atMost, monotonicMs, Pulse } from '../base/clock.ts'
 import { QUIET_AFTER_MS, SAME_SIGNAL_MS } from '../base/limits.ts'
 import { hostName } from '../base/platform.ts'
+import { Holds } from '../delivery/core-holds.ts'
 import type { Entry } from '../ledger/index.ts'
 import { Kind } from '../record/index.ts'
 import type { Batch } from '../wire/index.ts'
@@ -74,6 +75,8 @@ class Aggregator {
   readonly #run: ServedRun
   readonly #listener: Ears
   readonly #wake: Wake
+  /** Null unless a backend takes rows. */
+  readonly #holds: Holds | null
   readonly #pulse = new Pulse(TICK_REST_MS, TICK_QUIET_MS, () => {
     this.#tick()
     if (!this.#isQuiet()) this.#pulse.within(Math.max(TICK_IDLE_MS, this.#pulse.longerMs))
@@ -88,6 +91,7 @@ class Aggregator {
     this.#run = run
     this.#listener = listener
     this.#wake = new Wake(run.openedAt)
+    this.#holds = run.state.options.amends === true ? new Holds(run.state) : null
     this.#report = atMost(
       SNAPSHOT_INTERVAL_MS,
       SNAPSHOT_PART_MAX,
@@ -152,7 +156,7 @@ class Aggregator {
   #decide(now: number): void {
     const { state, committer, options } = this.#run
     const lost = { now, since: this.#wake.since, host: hostName(), closing: options.closing }
-    for (const note of state.decide(now)) committer.push(note)
+    for (const note of (this.#holds ?? state).decide(now)) committer.push(note)
     for (const note of lostMembers(state, lost)) committer.push(note)
   }
 

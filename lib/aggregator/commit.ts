@@ -15,7 +15,7 @@ interface Queued {
   done: () => void
 }
 
-const UNHURRIED_NOTES = ['seal', 'outbox', 'summary', 'totals', 'waiting']
+const UNHURRIED_NOTES = ['seal', 'release', 'repeat', 'outbox', 'summary', 'totals', 'waiting']
 
 /** Nothing but memory waits for these. A join, an end or a barrier holds up a process. */
 export const mayWait = (draft: EntryDraft | null): boolean =>

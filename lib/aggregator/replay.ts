@@ -85,7 +85,7 @@ export async function restore(
   const amends = backends.some(({ rows }) => rows !== null)
   const stateOptions = {
     sealAfterMs, joinTimeoutMs, openRowsBytesMax: OPEN_ROWS_BYTES_MAX, decode: decodeBatch, amends,
-    relayed: options.time != null,
+    ascends: backends.some(({ rows }) => rows?.can.ascends === true), relayed: options.time != null,
   }
   const restored = (state: State): Restored =>
     ({ won, backends, chosen: writeChosen(others.chosen), latest: state.latestAt, state })

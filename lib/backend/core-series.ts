@@ -4,7 +4,7 @@
  * Invariant: one (series, step) has one value, so what is derived from a metric gives way to a metric of the
  * same name.
  */
-import type { Encoded, StreamRow } from './port.ts'
+import type { Capabilities, Encoded, StreamRow } from './port.ts'
 
 /** Of the series of single ranks: none, those that hold minimum or maximum, or all. */
 export type RankSeries = 'none' | 'outliers' | 'all'
@@ -33,6 +33,9 @@ export interface SeriesRow extends StreamRow {
   /** The sets of metrics that were logged together, in order of first appearance. The list only grows. */
   shapes?: readonly { readonly metrics: readonly { readonly name: string }[] }[]
 }
+
+export const takesRow = (can: Capabilities, { amends, isRepeat }: StreamRow): boolean =>
+  isRepeat === true ? can.ascends === true : can.amends || !amends
 
 export const seriesName = ({ series, row }: SeriesRow): string => series ?? row.metric
 
@@ -70,7 +73,9 @@ export function pointsOf(streamed: SeriesRow, choice: RankSeries): Point[] {
     derive('max', max)
     derive('std', std)
   }
-  if (differ || here < expected) derive('coverage', here / expected)
+  // The earlier version of such a row has left a lower coverage in the tracker.
+  const isCompleted = streamed.amends && streamed.of.length > 0 && streamed.of.length < here
+  if (differ || here < expected || isCompleted) derive('coverage', here / expected)
   for (const [rank, each] of ranks ?? []) {
     const isOutlier = rank === row.minRank || rank === row.maxRank || typeof each === 'string'
     if (choice === 'all' || (choice === 'outliers' && differ && isOutlier)) derive(`rank/${rank}`, each)

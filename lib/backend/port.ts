@@ -165,6 +165,8 @@ export interface StreamRow {
   of: readonly number[]
   /** Corrects an earlier row of the same metric and step. */
   amends: boolean
+  /** Sent again for a backend whose steps must ascend. It has no points, and others skip it. */
+  isRepeat?: true
   /** Whether the run had a metric of this name when the row closed. */
   has: (metric: string) => boolean
   /** Which row of its metric it is, from 1, and how long (ms) after the first; 0 where it amends. */
@@ -314,7 +316,7 @@ export interface Capabilities {
   ageMs: number
   /** A later row of the same metric and step corrects the one before. If not, it is thinned, cause `late`. */
   amends: boolean
-  /** Steps of a series must grow: a row that closes behind a later one is thinned, too. */
+  /** Steps of a series must grow, so it is sent again from a row that changed or closed behind later ones. */
   ascends?: boolean
   /** So many points of a series are kept; absent: all. What a metric has beyond is thinned. */
   pointsMax?: number
@@ -322,7 +324,7 @@ export interface Capabilities {
   eager?: boolean
   /** One send may take this long (ms) without `progress`; absent: OUTBOX_SEND_MS. */
   sendMs?: number
-  /** It keeps several values of a step, so each pass under the Comet drop-in is a row of its own. */
+  /** It keeps several values of a step, so each pass under a drop-in is a row of its own. */
   passes?: boolean
   /** It can use the values of single ranks. */
   ranks?: boolean

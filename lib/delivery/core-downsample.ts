@@ -176,7 +176,8 @@ export interface Part {
   /** As the backend's limits count (port.ts). */
   values: number
   points: number
-  amends: boolean
+  /** The backend has no use for it. */
+  isSkipped: boolean
   /** When it was made, ms since the epoch. */
   at: number
   /** Null: it is never thinned. */
@@ -192,6 +193,5 @@ export function shortened(part: Part): Part {
   return lead === undefined ? part : { ...rest, data: rest.data.subarray(0, lead.bytes), values: lead.values }
 }
 
-/** What corrects another row comes too late for a backend that is thinned for. */
 export type Row = Part & { figures: Figures }
-export const isRow = (part: Part): part is Row => !part.amends && part.figures !== null
+export const isRow = (part: Part): part is Row => !part.isSkipped && part.figures !== null

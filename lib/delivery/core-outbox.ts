@@ -302,7 +302,7 @@ export class Outbox {
     return ++this.#call
   }
 
-  /** Amendments that the backend has no use for. */
+  /** Rows that the backend has no use for. */
   #thin(out: OutboxEffect[]): boolean {
     const late = this.#run(true, Infinity, Infinity)
     if (late.length === 0) return false
@@ -440,12 +440,12 @@ export class Outbox {
   /** The first rows, as long as they are all to be thinned or all to be sent; at least one that fits. */
   #run(thinned: boolean, rowsMax: number, bytesMax: number): Part[] {
     const parts: Part[] = []
-    const { amends, valuesMax = Infinity } = this.#options.can
+    const { valuesMax = Infinity } = this.#options.can
     const found = (this.#waiting[0]?.n ?? Infinity) <= this.#found ? this.#found : Infinity
     const planned = Math.min(this.standing.plan?.to ?? Infinity, found)
     let [bytes, values] = [0, 0]
     for (const part of this.#waiting) {
-      if ((part.amends && !amends) !== thinned || part.n > planned) break
+      if (part.isSkipped !== thinned || part.n > planned) break
       bytes += part.data.length
       values += part.values
       const full = bytes > bytesMax || (!thinned && values > valuesMax)

@@ -1,4 +1,4 @@
-/** The step that the ranks of a job have moved past, for a tracker that takes each step once. Pure. */
+/** The step that the ranks of a job have moved past, and the ranks that rows wait for. Pure. */
 import type { Frontier } from '../backend/port.ts'
 import { greatest, least } from '../base/extremes.ts'
 import type { State } from '../state/index.ts'
@@ -7,6 +7,7 @@ import { AUTOMATIC } from '../state/rewinds/axes.ts'
 import { FRONTIER_HOLD_MS, FRONTIER_LEAD_STEPS } from './limits.ts'
 
 interface RankProgress {
+  member: Member
   /** Of the metrics that the script logs itself. */
   tracks: Track[]
   /** The highest step of those, and of the automatic metrics; -1 if there is none. */
@@ -27,6 +28,8 @@ const highest = (tracks: readonly Track[]): number =>
 const familiesOf = (tracks: readonly Track[]): Family[] => tracks.flatMap(({ shape }) => shape.families)
 
 export class Progress {
+  /** The ranks that steps wait for, as of the last look. */
+  awaited: readonly Pick<RankProgress, 'member' | 'step'>[] = []
   #ranks = new Map<Member, RankProgress>()
   #isAutomaticAhead = false
   #top = 0
@@ -46,12 +49,18 @@ export class Progress {
     )
     this.#top = top
     const awaited = awaitedOf(main, top).filter(({ movedAt }) => now - movedAt < FRONTIER_HOLD_MS)
+    this.awaited = awaited
     const slowest = Math.min(top, least(awaited.map(({ step }) => step)))
     const automatic = this.#isAutomaticAhead ? [] : all.map(({ automaticStep }) => automaticStep)
     return {
       step: Math.max(slowest, this.#overdue(greatest(automatic, top), now)),
       ahead: this.#isAutomaticAhead ? [...AUTOMATIC] : [],
     }
+  }
+
+  /** The highest step of the last look up to that time, or else of the first one. */
+  topAt(time: number): number {
+    return (this.#tops.findLast(({ at }) => at <= time) ?? this.#tops[0])?.step ?? 0
   }
 
   #update({ roster }: State, now: number): void {
@@ -71,7 +80,7 @@ export class Progress {
           last !== undefined && step > last.step && last.automaticStep > step + FRONTIER_LEAD_STEPS
         this.#isAutomaticAhead ||= isMain && isBehind
         const movedAt = last?.step === step ? last.movedAt : now
-        this.#ranks.set(current, { tracks, step, automaticStep, movedAt, isMain })
+        this.#ranks.set(current, { member: current, tracks, step, automaticStep, movedAt, isMain })
       }
     }
   }

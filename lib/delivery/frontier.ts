@@ -94,6 +94,7 @@ function hasOpenRow(state: State, from: number, below: number, at: number): bool
     forOpenBlocks(family, ({ step, firstAt }) => {
       isFound ||= step >= from && step < below && firstAt <= at
     })
+    for (const step of family.held?.keys() ?? []) isFound ||= step >= from && step < below
   }
   return isFound
 }

@@ -6,7 +6,7 @@
  * Invariants: each backend reads the rows at its own pace and is called by itself, so none waits for another;
  * reading gives way to others after a slice; nothing is sent that is not decided in the ledger.
  */
-import type { SeriesRow } from '../backend/core-series.ts'
+import { takesRow, type SeriesRow } from '../backend/core-series.ts'
 import type { Backend, StreamAsset, StreamEntry, StreamEvent, StreamRow, Writer } from '../backend/index.ts'
 import type { StreamPoint } from '../backend/port.ts'
 import { monotonicMs, sleep } from '../base/clock.ts'
@@ -367,10 +367,8 @@ const rowSender = (
     read: (from) => readRowsFor(options.ledger, from, writer.can),
     about: (row: SeriesRow) => {
       const { n, at, of } = row
-      // A series that must ascend can still be cut off and continued, as after a rewind.
-      const amends = writer.can.ascends !== true ? row.amends
-        : (row.amends || row.isBehind) && row.replacement === undefined
-      return { n, at, points: of.length, amends, figures: figuresOf(row) }
+      const figures = row.isRepeat === true ? null : figuresOf(row)
+      return { n, at, points: of.length, isSkipped: !takesRow(writer.can, row), figures }
     },
   }, options) as BackendSender<unknown>
 
@@ -381,7 +379,7 @@ const sideSender = <Item extends SideItem>(
 ): BackendSender<unknown> => new BackendSender<Item>({
     backend, name: sideStreamOf(backend, what), isOfRows: false, writer, isAwaited,
     about: (item) => ({
-      n: item.n, at: item.time, points: figures === undefined ? 0 : 1, amends: false,
+      n: item.n, at: item.time, points: figures === undefined ? 0 : 1, isSkipped: false,
       figures: figures?.(item) ?? null, name: item.name,
     }),
     read: (from) => read(options.ledger, from),
@@ -393,7 +391,7 @@ const entrySender = (
     backend, name: backend, isOfRows: true, writer,
     // Points as the books have them: of workers.
     about: ({ n, time, origin, ...entry }) => ({
-      n, at: time, points: entry.is === 'batch' && origin.role === 'worker' ? entry.points : 0, amends: false,
+      n, at: time, points: entry.is === 'batch' && origin.role === 'worker' ? entry.points : 0, isSkipped: false,
       figures: null,
     }),
     read: (from) => readEntries(options.ledger, from, writer.can.parts),
@@ -404,7 +402,7 @@ const eventSender = (
 ): BackendSender<unknown> => new BackendSender<StreamEvent>({
     backend, name: sideStreamOf(backend, 'events'), isOfRows: true, writer,
     // An event counts as a point does elsewhere.
-    about: ({ n, event: { at } }) => ({ n, at, points: 1, amends: false, figures: null }),
+    about: ({ n, event: { at } }) => ({ n, at, points: 1, isSkipped: false, figures: null }),
     read: (from) => readEvents(options.state.eventLog.events, from),
   }, options) as BackendSender<unknown>
 

@@ -1,4 +1,5 @@
 import { setImmediate } from 'node:timers/promises'
+import { takesRow } from '../backend/core-series.ts'
 import type { Backend, Leftover, SentRow } from '../backend/index.ts'
 import { monotonicMs } from '../base/clock.ts'
 import type { Ledger } from '../ledger/index.ts'
@@ -23,7 +24,7 @@ export async function* leftoversOf(
 ): AsyncGenerator<Leftover> {
   if (rows === null) return
   for await (const row of unsent(ledger, state.standing(name), (_, n) => readRowsFor(ledger, n, rows.can))) {
-    if (rows.can.amends || !row.amends) yield { row }
+    if (takesRow(rows.can, row)) yield { row }
   }
   const side = <Item extends { n: number }>(what: SideStream, read: Reader<Item>): AsyncGenerator<Item> =>
     unsent(ledger, state.standing(sideStreamOf(name, what)), read)

@@ -75,3 +75,7 @@ export const FRONTIER_ROUND_MS = 8000
 export const FRONTIER_HOLD_MS = 30 * 60_000
 /** A value on a GPU can be written this many optimizer steps after the automatic metrics of its step. */
 export const FRONTIER_LEAD_STEPS = 3
+/** Held rows are released at most this often (ms), because each backend then reads them from the ledger. */
+export const RELEASE_PAUSE_MS = 5000
+/** Beyond so many held rows of all metrics, they are sent as they are, and corrected later. */
+export const HELD_ROWS_MAX = 262_144

@@ -91,8 +91,9 @@ export class PlainRows {
   }
 
   /** Takes the state's row stream. */
-  close({ metrics, step, of, amends }: Group, merge: Merge): void {
-    if (amends || of.length < this.#ranksMin || this.#room.buckets < metrics.length) return
+  close({ metrics, step, of, amends, kind }: Group, merge: Merge): void {
+    if (amends || kind !== undefined) return
+    if (of.length < this.#ranksMin || this.#room.buckets < metrics.length) return
     const { family } = present(metrics[0], 'a row has a metric')
     const tally = this.#talliesAt(family, step).find(({ first }) => first.index === of[0])
     if (tally === undefined) return

@@ -139,6 +139,8 @@ export interface Bodies {
     alertsDropped?: number
     /** A drop-in got several values of this metric at one step, which its library would all show. */
     repeatedMetric?: string
+    /** Trackers that keep several values of a step get all of this process's, as from MLflow's client. */
+    keepsRepeats?: true
     /** The Comet drop-in adds fields that begin with `comet` (docs/contributing/backends.md). */
     [field: `comet${string}`]: unknown
   }

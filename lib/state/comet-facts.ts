@@ -33,7 +33,7 @@ export function takeCometFacts(
     state.comet = hasEarlierValues(metrics, member) ? null : new CometView()
   }
   state.comet?.takeFacts(member, body, at)
-  if (epochOf(body) === undefined && !('cometLabel' in body)) return
+  if (epochOf(body) === undefined && !('cometLabel' in body) && !('keepsRepeats' in body)) return
   merge.passes ??= new PassRows(state.timeline, metrics.merges)
   if (state.comet) merge.passes.useLabels()
 }

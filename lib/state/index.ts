@@ -17,6 +17,8 @@ import { Archives } from './membership/archive.ts'
 import { isOtherTraining } from './membership/restarts.ts'
 import { Artifacts } from './metadata/artifacts.ts'
 import { closeRows } from './rows/close-rows.ts'
+import { releaseRows, releasesAll } from './rows/held-rows.ts'
+import { markUnordered, repeatsDue } from './rows/unordered.ts'
 import { admit } from './accounting/admission.ts'
 import { booksOf } from './accounting/books.ts'
 import { dropFinishedCalls, newCallLogs, takeCalls } from './calls/call-logs.ts'
@@ -96,7 +98,7 @@ export class State {
   readonly savedSteps = new SavedSteps()
   /** Absent until the Comet drop-in has joined. Null: the run began without labels, so it ignores them. */
   declare comet?: CometView | null
-  private readonly options: StateOptions
+  readonly options: StateOptions
   private readonly catalogue = new Metrics()
   readonly timeline = new Timeline()
   readonly summaries = new Summaries(this.catalogue)
@@ -150,7 +152,9 @@ export class State {
       case 'ended': return this.ended(body)
       case 'waiting': return addWaiting(this.roster, body, entry.pos)
       case 'seal': return this.seal(body, entry.at)
+      case 'release': return this.releaseRows(body, entry.at)
       case 'amend': return this.amend(entry.at)
+      case 'repeat': return this.repeat(body, entry.at)
       case 'outbox': return applyNote(this.standing((body as Notes['outbox']).backend), body)
       case 'event': return this.eventLog.event(body)
       case 'finding': return this.findings.take(body)
@@ -224,12 +228,12 @@ export class State {
     }
     // Trackers must not get the steps after a rewind before the rewind itself.
     if (this.timeline.awaitsCut) return verdicts
-    const { repeats } = this
-    const seals = sealsDue({ members, launches, metrics, repeats, options, openBytes, now, woke })
+    const seals = sealsDue({ members, launches, metrics, repeats: this.repeats, options, openBytes, now, woke })
     const { amended, amendedAt } = this.merge
     const due = amended >= AMEND_ROWS_MAX || now - Math.max(amendedAt, woke) >= AMEND_AFTER_MS
     if (seals.length > 0 && this.passesRewind()) return [...verdicts, ...this.amends(now), ...seals]
-    return [...verdicts, ...seals, ...due ? this.amends(now) : []]
+    const repeats = options.ascends === true ? repeatsDue(metrics, now, false) : []
+    return [...verdicts, ...seals, ...due ? this.amends(now) : [], ...repeats]
   }
 
   /**
@@ -240,7 +244,11 @@ export class State {
     const verdicts = this.roster.verdicts(now, now, true)
     if (verdicts.length === 0) verdicts.push(...this.timeline.launches.verdicts(now, now, true))
     if (verdicts.length > 0) return verdicts
+    const releases = releasesAll(this.catalogue, now)
+    if (releases.length > 0) return releases
     const [seals, amends] = [sealsAll(this.catalogue, now), this.amends(now)]
+    const isSettled = seals.length + amends.length === 0
+    if (isSettled && this.options.ascends === true) return repeatsDue(this.catalogue, now, true)
     return this.passesRewind() ? [...amends, ...seals] : [...seals, ...amends]
   }
 
@@ -444,6 +452,8 @@ export class State {
     this.savedSteps.invalidate()
     this.summaries.rewound(family, step)
     this.stream?.rewound(family, step)
+    // Writing the last surviving row again removes the abandoned ones, also if none is logged again.
+    markUnordered(family, Math.max(0, family.sealed.floor(step)), this.at)
     this.merge.needsAmend(1, this.at)
   }
 
@@ -567,6 +577,19 @@ export class State {
   private amend(at: number): void {
     const passes = this.merge.amend(at)
     this.stream?.amend(at, passes)
+    this.merge.passes?.forgetLabels()
+  }
+
+  private releaseRows({ groups }: Notes['release'], at: number): void {
+    const { catalogue, merge, stream } = this
+    releaseRows(groups, at, { catalogue, merge, stream })
+  }
+
+  private repeat({ metrics }: Notes['repeat'], at: number): void {
+    for (const family of familiesOf(this.catalogue, metrics)) {
+      if (family.unordered !== undefined) this.stream?.repeat(family, family.unordered.from, at)
+      delete family.unordered
+    }
   }
 
   private seal(body: SealBody, at: number): void {

@@ -91,3 +91,7 @@ export const OPTIONAL_KINDS_MAX = 16
 export const CALL_RUNS_MAX = 32_768
 /** … and at least so many for each kind of call of a process. */
 export const CALL_RUNS_MIN = 16
+/** While a job runs, a series is written to TensorBoard again only if that takes at most so many rows … */
+export const REPEAT_ROWS_FREE = 256
+/** … and so many more for each one that has changed. Its files then grow no faster than the changes. */
+export const REPEAT_ROWS_PER_CHANGE = 8

@@ -12,6 +12,10 @@ export function rangesOf(ids: number[]): [number, number][] {
   return ranges
 }
 
+/** The families of these metrics. Unlike `familiesOf`, it changes nothing. */
+export const familiesIn = ({ list }: Metrics, ranges: readonly [number, number][]): Set<Family> =>
+  new Set(ranges.flatMap(([from, to]) => list.slice(from, to + 1).map(({ family }) => family)))
+
 /** The families that a group of a note means; one of which only a part is meant is split. */
 export function familiesOf(metrics: Metrics, ranges: readonly [number, number][]): Set<Family> {
   const parts = new Map<Family, Metric[]>()

@@ -118,6 +118,10 @@ export class Metrics {
     cut.firstAt = family.firstAt
     cut.cuts = family.cuts
     cut.restored = family.restored
+    if (family.unordered) cut.unordered = family.unordered
+    for (const [step, row] of family.held ?? []) {
+      cut.held = (cut.held ?? new Map()).set(step, { ...row, late: [...row.late] })
+    }
     this.families.add(cut)
     return cut
   }

@@ -62,6 +62,22 @@ export interface Family {
   firstAt: number
   /** Null until its role calls `resume()`. */
   cuts: Cuts | null
+  /** By step: sealed rows that backends have yet to get (rows/held-rows.ts). Absent if there are none. */
+  held?: Map<number, HeldRow>
+  /** The lowest step and the number of its unordered rows, and the time of the first (rows/unordered.ts). */
+  unordered?: { from: number; count: number; since: number }
+}
+
+export interface HeldRow {
+  /** The members of its points: of those that it had when it closed, and of later ones. */
+  of: readonly number[]
+  late: number[]
+  /** A rank that has logged a higher step in any metric is not awaited. */
+  passedAt: number
+  /** When it closed. */
+  since: number
+  /** A later step had closed before. */
+  isBehind: boolean
 }
 
 export interface Shape {

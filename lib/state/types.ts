@@ -25,6 +25,8 @@ export interface StateOptions {
   decode: (blob: Uint8Array) => Batch
   /** Some backend wants rows, so sealed rows that change are decided upon. */
   amends?: boolean
+  /** The steps of some backend must ascend, so unordered rows are decided upon. */
+  ascends?: boolean
   /** False: values are not looked at, and batches may come without; members and closed rows are the same. */
   values?: boolean
   /** A relay's copy of a run: `launch` notes come from the original, which had the heartbeats. */
@@ -64,6 +66,10 @@ export interface Notes {
   /** A frame whose calls without a step cannot be matched yet. */
   waiting: WaitingBody
   seal: SealBody
+  /** These held rows go to the backends. */
+  release: { groups: RowGroups }
+  /** Backends whose steps must ascend get these metrics again, from their lowest unordered row on. */
+  repeat: { metrics: [number, number][] }
   /** The sealed rows that late points changed since the last such note go to the backends anew. */
   amend: Record<string, never>
   outbox: OutboxNote
@@ -183,13 +189,15 @@ export interface WaitingBody {
 
 export type SealedBy = 'progress' | 'deadline' | 'memory' | 'drain'
 
-/**
- * Rows closed by one decision: each group is (metric ids as inclusive ranges) × (steps as runs start, stride,
- * count).
- */
+/** Each group is (metric ids as inclusive ranges) × (steps as runs start, stride, count). */
+export type RowGroups = { metrics: [number, number][]; steps: [number, number, number][] }[]
+
+/** Rows closed by one decision. */
 export interface SealBody {
   by: SealedBy
-  groups: { metrics: [number, number][]; steps: [number, number, number][] }[]
+  groups: RowGroups
+  /** Backends get them only at a `release` note: they wait for ranks that have logged no step above this. */
+  heldFor?: number
 }
 
 export type Verdict = 'take' | 'duplicate' | 'unknown' | { gap: number }

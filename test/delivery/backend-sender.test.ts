@@ -45,7 +45,7 @@ async function deliver(
   const backend: Backend = jsonlBackend(file)
   const sender = new BackendSender<StreamRow>({
     backend: 'jsonl', name: 'jsonl', isOfRows: true, writer: backend.rows as Writer<StreamRow>, read,
-    about: ({ n, at, of, amends }) => ({ n, at, points: of.length, amends, figures: null }),
+    about: ({ n, at, of }) => ({ n, at, points: of.length, isSkipped: false, figures: null }),
   }, {
     state, closing: false, writeStatus: () => {}, report: (line) => { said.push(line) },
     commit(note, done) {
@@ -89,7 +89,7 @@ it('gives up an upload only when no bytes have gone out for the time that a send
       yield rowOf(1)
       for (;;) yield 'idle'
     },
-    about: ({ n, at }) => ({ n, at, points: 0, amends: false, figures: null }),
+    about: ({ n, at }) => ({ n, at, points: 0, isSkipped: false, figures: null }),
   }, {
     state, closing: true, writeStatus: () => {}, report: () => {},
     commit(note, done) {

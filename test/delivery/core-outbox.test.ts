@@ -27,7 +27,7 @@ describe('the outbox, whatever happens', () => {
       expect(first.map(({ batch }) => batch)).toEqual(first.map(({ batch }) => batch).sort((a, b) => a - b))
       const arrived = first.flatMap(({ line }) => rowsOf(line))
       const wanted = Array.from({ length: total }, (_, i) => i + 1)
-        .filter((n) => amends || !partOf(n).amends)
+        .filter((n) => amends || !partOf(n).isSkipped)
       const refused = [...rejected].flatMap((batch) => {
         const { from, to } = batches.get(batch)!
         return Array.from({ length: to - from + 1 }, (_, i) => from + i)
@@ -94,7 +94,7 @@ describe('an outbox whose backend cannot take all', () => {
       expect(standing.shortened).toBe(arrived.length - whole.length)
       for (const metric of ['m0', 'm1', 'm2']) {
         const all = Array.from({ length: total }, (_, i) => i + 1)
-          .filter((n) => !partOf(n).amends && figuresOf(n).metric === metric)
+          .filter((n) => !partOf(n).isSkipped && figuresOf(n).metric === metric)
         const some = arrived.filter((n) => figuresOf(n).metric === metric)
         expect([some[0], some.at(-1)]).toEqual([all[0], all.at(-1)])
         for (const figure of [
@@ -113,7 +113,7 @@ describe('an outbox whose backend cannot take all', () => {
       world.settle()
       const lines = firsts(world).map(({ line }) => line)
       expect(lines.flatMap(rowsOf)).toEqual(
-        Array.from({ length: 30 }, (_, i) => i + 1).filter((n) => !partOf(n).amends))
+        Array.from({ length: 30 }, (_, i) => i + 1).filter((n) => !partOf(n).isSkipped))
       const some = lines.flatMap(wholeRowsOf)
       expect(some.length).toBeGreaterThanOrEqual(whole)
       expect(24 + 2 * some.length).toBeLessThanOrEqual(Math.max(pace, 24))

@@ -16,7 +16,7 @@ const bytesOf = (line: string): Uint8Array => new TextEncoder().encode(line)
 
 /** A row is its number; every fifth amends an earlier one. */
 export const partOf = (n: number): Part => ({
-  n, data: bytesOf(`${n},`), values: 1, points: 1 + n % 3, amends: n % 5 === 0, at: 1000 * n, figures: null,
+  n, data: bytesOf(`${n},`), values: 1, points: 1 + n % 3, isSkipped: n % 5 === 0, at: 1000 * n, figures: null,
 })
 /** … whose ranks differ: that is two values more, after its own. */
 export function wholeOf(n: number): Part {
@@ -72,8 +72,7 @@ export class World {
     if (arrives) this.store()
     this.effects = []
     this.call = null
-    const can = { ...CAN, amends: this.amends }
-    this.outbox = new Outbox({ backend: 'b', can, pack, random: () => 0.5 }, this.standing())
+    this.outbox = new Outbox({ backend: 'b', can: CAN, pack, random: () => 0.5 }, this.standing())
   }
 
   tell(event: OutboxEvent): void {
@@ -83,7 +82,8 @@ export class World {
   row(): void {
     const { next } = this.outbox
     if (!this.outbox.wants || next > this.total) return
-    this.tell({ type: 'row', part: this.pace === null ? partOf(next) : wholeOf(next) })
+    const part = this.pace === null ? partOf(next) : wholeOf(next)
+    this.tell({ type: 'row', part: { ...part, isSkipped: part.isSkipped && !this.amends } })
   }
 
   pass(ms: number): void {

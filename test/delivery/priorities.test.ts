@@ -15,7 +15,7 @@ function kept(metrics: string[], allowed: number, rivals: number): number[] {
   const rows = Array.from({ length: 1000 * metrics.length }, (_, i) => {
     const metric = metrics[i % metrics.length]!
     const figures = { ...figuresOf(i), metric, isAutomatic: metric.includes('/') }
-    return { ...partOf(i + 1), amends: false, figures }
+    return { ...partOf(i + 1), isSkipped: false, figures }
   })
   for (const part of rows) outbox.handle({ type: 'row', part }, 0, 0)
   const [effect] = outbox.handle(tick, OUTBOX_THIN_MS, 0)

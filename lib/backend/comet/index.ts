@@ -5,7 +5,7 @@
  * In: rows, texts, the picture of the run. Out: metrics, output, parameters, others, signs of life, an end.
  * Invariants: a batch has the same bytes whenever it is built; the API key comes from the environment of this
  * process and goes into requests only; all calls of the run share one budget.
- * At least once in an ambiguous failure, as identical bytes; an amendment is thinned, since Comet keeps both.
+ * At least once in an ambiguous failure, as identical bytes; an amendment is a newer value of its step.
  */
 import { existsSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -170,7 +170,7 @@ function rowWriter(
 ): Writer<StreamRow> {
   const choice = rankSeriesOf(place)
   return {
-    can: { ...can(rates.metric, COMET_METRICS_BATCH), amends: false, eager: true, ranks: choice !== 'none',
+    can: { ...can(rates.metric, COMET_METRICS_BATCH), amends: true, eager: true, ranks: choice !== 'none',
       passes: true, pointsMax: pointsMaxOf(place) },
     encode: (row) => encoded(metricsOf(row, choice), row.row.value !== null),
     pack: (parts) => encoder.encode(metricsBody(experiment().key, textsOf(parts))),

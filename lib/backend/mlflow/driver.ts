@@ -55,10 +55,11 @@ function withHost(place: BackendPlace, { databricksHost }: BackendSettings): Bac
 }
 
 export const driver: Driver = {
-  // `names`: the version of the naming rules, which a run keeps when it is resumed.
+  // `names`: the version of the naming rules, which a run keeps when it is resumed. Without `passes`, a
+  // pending batch of an earlier release keeps its bytes.
   place: ({ settings }) => ({
     ...serverOf(settings), tags: settings.tags.join(','), rankSeries: settings.rankSeries,
-    names: '2', ...chosenBy(settings),
+    names: '2', passes: 'all', ...chosenBy(settings),
   }),
   address: ['server', 'service'],
   // DATABRICKS_HOST in the shell of `sync` must not draw away the run of a profile or of another service.

@@ -3,7 +3,7 @@
  *
  * In: rows, samples of nodes, the picture of the run. Out: metrics, parameters, tags, an end.
  * Invariants: a batch has the same bytes whenever it is built, and a metric that comes twice is one row
- * there: exactly once. An amendment is thinned, since MLflow would keep both. Keys go into requests only.
+ * there: exactly once. An amendment is a newer value of its step. Keys go into requests only.
  */
 import { dirname } from 'node:path'
 import type { BackendSettings } from '../../config/settings.ts'
@@ -74,7 +74,7 @@ export function mlflowBackend(
       return { fault, warning, calls: client.calls.view(), link: page }
     },
     rows: {
-      ...metricWriter(run, (streamed) => {
+      ...metricWriter(run, place['passes'] !== undefined, (streamed) => {
         const placed = onIntegerSteps(streamed)
         const { row, at } = placed
         const points = pointsOf(placed, choice)
@@ -83,7 +83,7 @@ export function mlflowBackend(
       }),
       end: (status, signal) => run.end(status, signal),
     },
-    systems: metricWriter(run, ({ host, time, step, values }) => {
+    systems: metricWriter(run, false, ({ host, time, step, values }) => {
       const there = `system/${host}/`
       const points = values.map(([name, value]): Point => [nameOf(name.replace(/^sys\//, there)), value])
       return encoded(metricsOf(points, step, time))
@@ -127,13 +127,13 @@ export const rootOf = (url: string): string => url.replace(/#.*$/, '').replace(/
 
 const capabilitiesOf = (batch: number): Capabilities => ({
   rowsMax: batch, valuesMax: batch, bytesMax: MLFLOW_BATCH_BYTES,
-  ageMs: MLFLOW_AGE_MS, amends: false, sendMs: HTTP_CALL_MS + HTTP_ISSUER_MS + MLFLOW_REPEAT_PATIENCE_MS,
+  ageMs: MLFLOW_AGE_MS, amends: true, sendMs: HTTP_CALL_MS + HTTP_ISSUER_MS + MLFLOW_REPEAT_PATIENCE_MS,
 })
 
-function metricWriter<Item>(run: MlflowRun, encode: (item: Item) => Encoded): Writer<Item> {
+function metricWriter<Item>(run: MlflowRun, passes: boolean, encode: (item: Item) => Encoded): Writer<Item> {
   let patienceMs = 0
   return {
-    can: { ...capabilitiesOf(run.dialect.batchMetrics), eager: true, ranks: true },
+    can: { ...capabilitiesOf(run.dialect.batchMetrics), eager: true, ranks: true, passes },
     encode,
     pack(parts) {
       const texts = parts.filter(({ length }) => length > 0).map((part) => Buffer.from(part).toString())

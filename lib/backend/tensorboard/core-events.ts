@@ -45,10 +45,11 @@ const replacing = (at: number, scalars: Uint8Array): Uint8Array => Buffer.concat
   scalars, versionRecord(at),
 ])
 
-/** The record of a row. */
+/** The record of a row. It is empty if it would discard later steps: the row then comes again with those. */
 export function rowRecord(
-  { at, row: { step }, replacement }: SeriesRow, points: readonly Point[],
+  { at, row: { step }, replacement, amends, isBehind }: SeriesRow, points: readonly Point[],
 ): Uint8Array {
+  if ((amends || isBehind) && replacement === undefined) return new Uint8Array()
   const scalars = scalarsRecord(at, step, points.map(([tag, value]) => [tag, Number(value)]))
   return replacement?.cuts === true ? replacing(at, scalars) : scalars
 }

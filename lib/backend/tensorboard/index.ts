@@ -4,8 +4,7 @@
  * In: what a run has. Out: a directory for its metrics, and below it one each for its nodes, histograms,
  * pictures, texts, and ranks if wanted, since TensorBoard follows one growing file of a directory only.
  * Invariants: exactly once (append-file.ts). Steps of a series grow: of a step that goes back, TensorBoard
- * would throw away all that is later, so such rows are thinned, and corrections too,
- * except after a rewind.
+ * would throw away all that is later, so the series is written again from there (state/rows/unordered.ts).
  */
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -31,7 +30,7 @@ import { contentOfAsset } from '../../record/index.ts'
 import { RankWriter } from './ranks.ts'
 
 const can: Capabilities = {
-  rowsMax: TENSORBOARD_BATCH_ROWS, bytesMax: TENSORBOARD_BATCH_BYTES, ageMs: OUTBOX_AGE_MS, amends: false,
+  rowsMax: TENSORBOARD_BATCH_ROWS, bytesMax: TENSORBOARD_BATCH_BYTES, ageMs: OUTBOX_AGE_MS, amends: true,
   ascends: true, ranks: true,
 }
 

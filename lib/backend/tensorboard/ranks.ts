@@ -20,7 +20,7 @@ const HEAD_BYTES = 8
  */
 export class RankWriter implements Writer<StreamRow> {
   readonly can = {
-    rowsMax: TENSORBOARD_BATCH_ROWS, bytesMax: TENSORBOARD_BATCH_BYTES, ageMs: OUTBOX_AGE_MS, amends: false,
+    rowsMax: TENSORBOARD_BATCH_ROWS, bytesMax: TENSORBOARD_BATCH_BYTES, ageMs: OUTBOX_AGE_MS, amends: true,
     ascends: true, ranks: true,
   }
   /** Some ranks have no run of their own. */

@@ -45,8 +45,9 @@ export class Places {
 
   /** Must see every group of the stream. */
   take(group: Group, merge: Merge): void {
+    if (group.kind === 'void' || group.kind === 'repeat') return
     if (group.amends) this.#amendments.push(group)
-    else for (const metric of group.metrics) this.#follow(metric, group)
+    else if (group.kind !== 'held') for (const metric of group.metrics) this.#follow(metric, group)
     if (this.#metrics.hasStepMetrics) this.#followAxes(group, merge)
   }
 
@@ -61,10 +62,12 @@ export class Places {
     return this.cursor.places.get(metric.id)!
   }
 
-  #followAxes({ metrics, step, amends, isRewind }: Group, merge: Merge): void {
+  #followAxes({ metrics, step, amends, isRewind, kind }: Group, merge: Merge): void {
     if (isRewind === true) for (const metric of metrics) this.#axes.forgetAfter(metric, step)
     if (amends) return
-    for (const metric of metrics) if (this.#metrics.isAxis(metric)) this.#axes.add(metric, step, merge)
+    const axes = kind === 'released' ? [] : metrics.filter((metric) => this.#metrics.isAxis(metric))
+    for (const axis of axes) this.#axes.add(axis, step, merge)
+    if (kind === 'held') return
     for (const metric of metrics) {
       const place = this.of(metric)
       // A tracker cannot move the points that it has, so the first row fixes the scale of the series.

@@ -9,22 +9,21 @@
  */
 import type { SeriesRow } from '../../backend/core-series.ts'
 import type { Capabilities, StreamRow } from '../../backend/port.ts'
-import { present } from '../../base/assert.ts'
 import type { Ledger } from '../../ledger/index.ts'
 import { EXPORT_BYTES_MAX } from '../limits.ts'
-import { jsonNumber } from '../../record/index.ts'
 import { expectedOf } from '../../state/rows/expected.ts'
 import type { State } from '../../state/index.ts'
 import type { Metrics } from '../../state/metrics.ts'
 import type { Family, Metric } from '../../state/model.ts'
-import type { PassRow } from '../../state/rows/pass-rows.ts'
 import { newSample, type Sample } from '../../state/rows/reduce.ts'
 import { inParts, type Group, type TakeRows } from '../../state/rows/row-stream.ts'
 import { rowOf } from '../../state/rows/row.ts'
 import type { Row } from '../../state/types.ts'
 import { countedIn, orderOf, sourcesAt, winnersOf, type Order } from '../core-order.ts'
-import { sampleOfPass } from './core-pass-rows.ts'
 import { Places, type RowCursor } from './core-places.ts'
+import {
+  CLOSED, deferredRow, laterPass, more, passFields, placeFields, unreadRepeats, type Deferred,
+} from './core-row-fields.ts'
 import { Collector } from '../core-records.ts'
 import { seriesOf } from '../core-series-names.ts'
 import { withMerged } from '../core-repeats.ts'
@@ -38,24 +37,28 @@ export type Read = SeriesRow | 'busy' | 'idle'
 /** The rows of a metric after `step` are void. Those that still count come again, from row `before` on. */
 export interface StreamRewind { metric: string; role: string; series: string; step: number; before: number }
 
-const CLOSED = { sealed: true, amended: false } as const
+type Fields = (read: SeriesRow, group: Deferred, index: number) => SeriesRow
+
 const AMENDED = { sealed: true, amended: true } as const
 
 /**
  * `wantsLate` is asked at each end of the ledger, with the number of points that came after their rows had
  * closed and that no `amend` note has sent off: yes brings these rows as they are now. `onRewind` is called
- * between the rows, at its place in the stream. `passes`: see `Capabilities`.
+ * between the rows, at its place in the stream. `passes`, `ascends`: see `Capabilities`.
  */
 export function* readRows(
   ledger: Ledger, from: number, ranks = false, wantsLate: (points: number) => boolean = () => false,
-  onRewind?: (rewind: StreamRewind) => void, passes = false,
+  onRewind?: (rewind: StreamRewind) => void, passes = false, ascends = false,
 ): Generator<Read, never> {
   const rows: StreamRow[] = []
-  const amended: Group[] = []
+  const amended: Deferred[] = []
   const take: TakeRows = (group, merge) => {
     places.take(group, merge)
     if (group.first + (group.isRewind === true ? 1 : group.metrics.length) <= from) return
-    if (group.amends) amended.push(group)
+    if (group.kind === 'held') return
+    if (group.kind === 'released') {
+      amended.push({ ...group, places: group.metrics.map((metric) => placeFields(group, metric, places)) })
+    } else if (group.amends) amended.push(group)
     else {
       const samples = merge.rows(group.metrics[0]!.family, group.step)
       const expected = expectedOf(group.metrics[0]!.family, group.of.map((index) => members.list[index]!))
@@ -79,17 +82,13 @@ export function* readRows(
       }
       const marks = places.endEntry()
       for (const groups of stretchesOf(amended.splice(0), passes)) {
-        if (passes && groups[0]?.passes !== undefined) {
+        if (groups[0]?.kind === 'repeat' && !ascends) yield* unreadRepeats(groups, from, metrics)
+        else if (passes && groups[0]?.amends === true && groups[0].passes !== undefined) {
           for (const group of groups) yield laterPass(group, metrics, places, ranks)
-          continue
-        }
-        for (const read of readAmended(ledger, state, groups, from, ranks, onRewind)) {
-          if (typeof read === 'string') yield read
-          else {
-            const { axis } = places.of(metrics.get(read.row.metric, read.row.role)!) ?? {}
-            const replacement = marks!.get(read.n)
-            yield { ...read, ...replacement && { replacement }, ...axis && { x: null } }
-          }
+        } else {
+          const fields: Fields = (read, group, i) =>
+            deferredRow(read, group, i, { metrics, places, ranks, passes, replacement: marks?.get(read.n) })
+          yield* readAmended(ledger, state, groups, from, ranks, onRewind, fields)
         }
       }
       yield 'busy'
@@ -105,36 +104,15 @@ export function* readRows(
 
 /** The rows as a backend with these capabilities gets them. */
 export const readRowsFor = (ledger: Ledger, from: number, can?: Capabilities): Generator<Read, never> =>
-  readRows(ledger, from, can?.ranks, undefined, undefined, can?.passes)
+  readRows(ledger, from, can?.ranks, undefined, undefined, can?.passes, can?.ascends)
 
 /** Separates later passes, which have their values, from amendments, which are read from the ledger. */
-function* stretchesOf(groups: readonly Group[], passes: boolean): Iterable<Group[]> {
-  const isPass = (i: number): boolean => passes && groups[i]?.passes !== undefined
+function* stretchesOf(groups: readonly Deferred[], passes: boolean): Iterable<Deferred[]> {
+  const isPass = (i: number): boolean => passes && groups[i]?.amends === true && groups[i].passes !== undefined
   for (let [start, end] = [0, 1]; start < groups.length; end++) {
     if (end < groups.length && isPass(end) === isPass(start)) continue
     yield groups.slice(start, end)
     start = end
-  }
-}
-
-function passFields(
-  { values, ...fields }: PassRow, metric: Metric, step: number, metrics: Metrics, ranks: boolean,
-): Pick<StreamRow, 'at' | 'nth'> & Partial<StreamRow> {
-  if (values === null) return fields
-  const sample = sampleOfPass(values)
-  const expected = expectedOf(metric.family, values.map(({ member }) => member))
-  const row = rowOf(metric, step, sample, metrics.viewOf(metric), { ...CLOSED, expected })
-  return { ...fields, row, ...more(metrics, metric, sample, ranks) }
-}
-
-function laterPass(group: Group, metrics: Metrics, places: Places, ranks: boolean): SeriesRow {
-  const { first: n, step, of, at } = group
-  const metric = present(group.metrics[0], 'a pass has a metric')
-  const fields = passFields(present(group.passes?.[0], 'a pass has a row'), metric, step, metrics, ranks)
-  const { firstAt = at, axis } = places.cursor.places.get(metric.id) ?? {}
-  return {
-    n, of, time: at, amends: false, sinceMs: at - firstAt, isBehind: true, ...axis && { x: null }, ...fields,
-    row: present(fields.row, 'a later pass has values'), has: present(fields.has, 'a later pass has values'),
   }
 }
 
@@ -147,31 +125,15 @@ function* rowsOf(
     if (++n < from) continue
     const closed = { ...CLOSED, expected: group.expected }
     const row = rowOf(metric, group.step, sample, metrics.viewOf(metric), closed)
-    const { nth, firstAt, time, isBehind, replacement, axis } = places.of(metric)
-    const place = { nth, time, sinceMs: group.at - firstAt, isBehind, ...replacement && { replacement } }
     const { at, of } = group
-    const x = axis && { x: axis.x }
-    yield { n, at, row, of, amends: false, ...place, ...x, ...more(metrics, metric, sample, ranks) }
+    yield { n, at, row, of, ...placeFields(group, metric, places), ...more(metrics, metric, sample, ranks) }
   }
-}
-
-/** `has` knows what it was told by then, so that a row is the same at every reading. */
-function more(
-  metrics: Metrics, metric: Metric, { n, ranks: all, values }: Sample, ranks: boolean,
-): Pick<SeriesRow, 'has' | 'ranks' | 'series' | 'shapes'> {
-  const count = metrics.list.length
-  const has = (name: string): boolean => (metrics.get(name)?.id ?? count) < count
-  const series = seriesOf(metrics, metric)
-  const { shapes } = metrics
-  const named = series === metric.name ? { has, shapes } : { has, shapes, series }
-  if (!ranks) return named
-  return { ...named, ranks: Array.from({ length: n }, (_, i) => [all[i]!, jsonNumber(values[i]!)] as const) }
 }
 
 /** As the last entry that was applied left them. */
 function* readAmended(
-  ledger: Ledger, state: State, groups: readonly Group[], from: number, ranks: boolean,
-  onRewind: (rewind: StreamRewind) => void = () => {},
+  ledger: Ledger, state: State, groups: readonly Deferred[], from: number, ranks: boolean,
+  onRewind: (rewind: StreamRewind) => void = () => {}, fields: Fields = (read) => read,
 ): Generator<Read> {
   const { members, metrics } = state.inside()
   const known = { members, pos: state.pos }
@@ -201,7 +163,8 @@ function* readAmended(
           if (first + i < from) continue
           const [row, sample] = find(wanted[i]!, step)
           const place = { amends: true, time, nth: 0, sinceMs: 0, isBehind: true }
-          yield { n: first + i, at: time, row, of, ...place, ...more(metrics, wanted[i]!, sample, ranks) }
+          const named = more(metrics, wanted[i]!, sample, ranks)
+          yield fields({ n: first + i, at: time, row, of, ...place, ...named }, groups[at]!, i)
         }
       }
       lowest = collector.upTo

@@ -55,8 +55,8 @@ export class BackendBooks {
   }
 
   /** Rows of the same instances are one run, so that a backend that is far behind costs no memory. */
-  take({ first, metrics, of, isRewind }: Group): void {
-    if (this.accounts.size === 0 || isRewind === true) return
+  take({ first, metrics, of, isRewind, kind }: Group): void {
+    if (this.accounts.size === 0 || isRewind === true || kind === 'held') return
     const last = this.groups.at(-1)
     const place = this.dropped + this.groups.length - 1
     const isOpen = [...this.accounts.values()].every(({ group }) => group <= place)

@@ -8,6 +8,7 @@ import { keepBest, withBest } from './best.ts'
 import type { Merge } from './merge.ts'
 import { keepNewest } from './newest.ts'
 import type { RowStream } from './row-stream.ts'
+import { markUnordered } from './unordered.ts'
 
 interface Rows {
   catalogue: Metrics
@@ -18,7 +19,7 @@ interface Rows {
 }
 
 export function closeRows(
-  { groups }: SealBody,
+  { groups, heldFor }: SealBody,
   at: number,
   { catalogue, merge, stream, rewound }: Rows,
 ): void {
@@ -38,8 +39,7 @@ export function closeRows(
         for (let i = 0; i < count; i++) {
           if (isTopVoid) keepNewest(family, start + stride * i, merge)
           if (wanted.length > 0) keepBest(wanted, start + stride * i, catalogue, merge)
-          const passes = merge.sealPasses(family, start + stride * i, at)
-          stream?.seal(family, start + stride * i, at, passes)
+          passOn(family, start + stride * i, at, heldFor, { merge, stream })
           merge.seal(family, start + stride * i)
           if (family.restored?.has(start + stride * i) !== true) continue
           family.amended.add(start + stride * i)
@@ -48,4 +48,25 @@ export function closeRows(
       }
     }
   }
+}
+
+/** Gives a closing row to the backends, or holds it for them. */
+function passOn(
+  family: Family,
+  step: number,
+  at: number,
+  heldFor: number | undefined,
+  { merge, stream }: Pick<Rows, 'merge' | 'stream'>,
+): void {
+  if (family.sealed.has(step)) return
+  const isBehind = step < family.sealed.top
+  if (heldFor === undefined) {
+    const passes = merge.firstPasses(family, step, at)
+    stream?.seal(family, step, at, passes)
+    if (isBehind) markUnordered(family, step, at)
+    return
+  }
+  const of = stream?.hold(family, step, at) ?? []
+  family.held ??= new Map()
+  family.held.set(step, { of, late: [], passedAt: Math.max(step, heldFor), since: at, isBehind })
 }

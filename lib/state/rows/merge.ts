@@ -15,6 +15,7 @@ import { isSuperseded, select } from './surviving.ts'
 import { precedes } from '../membership/launches.ts'
 import { isChild, type Members } from '../membership/members.ts'
 import { holdersOf } from './mesh.ts'
+import { markUnordered } from './unordered.ts'
 import {
   HOLDER, isOlder, SEQ, SLOT_HEAD, WEIGHT, type Block, type Family, type Launch, type Member, type Metric,
   type Newest, type Role, type Shape, type Track,
@@ -47,7 +48,7 @@ export class Merge {
   amended = 0
   amendedAt = Infinity
   onAmended: ((family: Family, step: number, member: Member) => void) | null = null
-  /** Absent unless the run uses the Comet drop-in, as in earlier snapshots. */
+  /** Absent unless the run uses the Comet or MLflow drop-in, as in earlier snapshots. */
   declare passes?: PassRows
   private readonly members: Members
   private readonly timeline: Timeline
@@ -162,7 +163,9 @@ export class Merge {
           const merged = this.repeats.of(metric, step, member)
           this.summaries.amended(metric, step, member, merged?.value ?? value, merged?.weight ?? weight)
         }
+        if (family.held?.get(step)?.late.push(member.index) !== undefined) continue
         this.needsAmend(1, at)
+        markUnordered(family, step, at)
         if (this.passes?.claim(family, member, group.seqs[i]!) === true) continue
         this.onAmended?.(family, step, member)
       }
@@ -184,10 +187,10 @@ export class Merge {
     return closed
   }
 
-  /** Before `seal`: the first pass over the step, for each metric of the family. */
-  sealPasses(family: Family, step: number, at: number): (PassRow | undefined)[] | undefined {
+  /** When backends get a row: the first pass over its step, for each metric of the family. */
+  firstPasses(family: Family, step: number, at: number): (PassRow | undefined)[] | undefined {
     const { passes } = this
-    if (passes === undefined || family.sealed.has(step)) return undefined
+    if (passes === undefined) return undefined
     return family.metrics.map((metric) => {
       const { row, waiting } = passes.seal(metric, step, at)
       this.needsAmend(waiting, at)

@@ -1,8 +1,8 @@
 /**
  * One merged value for each pass over a step, with its epoch, for trackers that keep all of them. Pure.
  *
- * Only processes of the Comet drop-in take part: they declare their epoch in `facts` records. The first pass
- * over a step goes out with its closing row. Later ones become rows of the stream at `amend` notes.
+ * Only processes of the Comet and MLflow drop-ins take part, by declaring it in `facts` records. The first
+ * pass over a step goes out with its row. Later ones become rows of the stream at `amend` notes.
  * Passes are counted per metric here, because ranks need not log the same metrics. Each value also has the
  * label that its process has last declared for its metric, and labelled values of one step are all kept.
  */
@@ -47,6 +47,8 @@ export interface PassRow {
   at: number
 }
 
+export type PassLabel = Pick<PassRow, 'epoch' | 'label' | 'at'>
+
 interface OpenPass extends Position {
   values: Map<Member, PassValue>
   /** The members of its points that came after the ordinary row had closed. */
@@ -78,8 +80,9 @@ export interface LaterPass {
   metrics: readonly Metric[]
   step: number
   of: readonly number[]
-  /** Absent if a rewind or a later launch has made it an ordinary amendment. */
+  /** Absent if a rewind or a later launch has made it an ordinary amendment, which has `labels`. */
   passes?: PassRow[]
+  labels?: PassLabel[]
 }
 
 export class PassRows {
@@ -95,6 +98,10 @@ export class PassRows {
   /** By metric name. Absent in a run without labels. */
   declare private labels?: Map<Member, Map<string, CometLabel>>
   declare private openRepeats?: number
+  /** Processes without labels whose values of one step are all kept. */
+  declare private repeating?: Set<Member>
+  /** By step: the lowest rank's last value that has amended a row since the last `amend` note. */
+  declare private amending?: Map<Metric, Map<number, PassValue>>
   private readonly timeline: Timeline
   private readonly rules: MergeRules
 
@@ -115,6 +122,7 @@ export class PassRows {
       const facts = kind === Kind.facts ? jsonOf(body) : {}
       const epoch = epochOf(facts)
       if (epoch !== undefined) records.push({ seq, take: () => this.epochs.set(member, epoch) })
+      if ('keepsRepeats' in facts) records.push({ seq, take: () => this.keepRepeats(member) })
       if ('cometLabel' in facts) records.push({ seq, take: () => this.declare(member, facts['cometLabel']) })
     }
     for (const one of records.length > 0 || this.epochs.has(member) ? groups : []) {
@@ -157,6 +165,7 @@ export class PassRows {
     const closed: LaterPass[] = []
     let waiting = 0
     for (const member of this.labels?.keys() ?? []) if (member.archive !== null) this.labels?.delete(member)
+    for (const member of this.repeating ?? []) if (member.archive !== null) this.repeating?.delete(member)
     for (const [metric, series] of this.series) {
       const metrics = [metric]
       for (const member of series.latest.keys()) if (member.archive !== null) series.latest.delete(member)
@@ -172,10 +181,28 @@ export class PassRows {
         const values = countedOf(metric, open)
         const row = this.close(series, open, values, at)
         if (this.standsAlone(values)) closed.push({ metrics, step, of, passes: [row] })
-        else if (of.length > 0) closed.push({ metrics, step, of })
+        else if (of.length > 0) closed.push({ metrics, step, of, labels: [row] })
       }
     }
     return { closed, waiting }
+  }
+
+  /** For the amendment of a row at an `amend` note. */
+  labelsOf(metrics: readonly Metric[], step: number, at: number): (PassLabel | undefined)[] {
+    return metrics.map((metric) => {
+      const series = this.series.get(metric)
+      if (series === undefined) return undefined
+      // A row that a rewind has only kept has no new call, so its label is not known.
+      const isLabelled = [...series.latest.values()].some(({ label }) => label !== undefined)
+      const { epoch = null, label } = this.amending?.get(metric)?.get(step)
+        ?? { epoch: null, label: isLabelled ? { isLocal: true as const } : undefined }
+      return { epoch, label, at: Math.max(at, series.last.at + 1) }
+    })
+  }
+
+  /** After an `amend` note. */
+  forgetLabels(): void {
+    delete this.amending
   }
 
   /** The late points that wait here. */
@@ -184,6 +211,18 @@ export class PassRows {
       const metrics = [metric]
       for (const { step, of } of laterOf(metric, series)) if (of.length > 0) yield { metrics, step, of }
     }
+  }
+
+  private keepRepeats(member: Member): void {
+    this.repeating = (this.repeating ?? new Set<Member>()).add(member)
+    if (!this.epochs.has(member)) this.epochs.set(member, null)
+  }
+
+  private noteAmending(metric: Metric, logged: PassValue): void {
+    const steps = this.amending?.get(metric) ?? new Map<number, PassValue>()
+    this.amending = (this.amending ?? new Map<Metric, typeof steps>()).set(metric, steps)
+    const known = steps.get(logged.step) ?? logged
+    if (rankOf(logged.member).rank <= rankOf(known.member).rank) steps.set(logged.step, logged)
   }
 
   private declare(member: Member, body: unknown): void {
@@ -220,12 +259,15 @@ export class PassRows {
       const isBack = last !== undefined && (step < last.step || (step === last.step && epoch !== last.epoch))
       const pass = (last?.pass ?? 0) + Number(isBack)
       const label = declared?.get(metric.name)
-      const isRepeat = label !== undefined && !isBack && last?.step === step
+      const isKept = label !== undefined || this.repeating?.has(member) === true
+      const isRepeat = isKept && !isBack && last?.step === step
       // Over the limit, a value replaces the previous one.
       const repeat = isRepeat ? (last.repeat ?? 0) + Number((this.openRepeats ?? 0) < OPEN_REPEATS_MAX) : 0
       const logged = { member, seq, step, pass, repeat, epoch, label, value, weight }
       series.latest.set(member, logged)
-      if (!metric.family.sealed.has(step)) {
+      const isLate = isSent(metric.family, step)
+      if (isLate) this.noteAmending(metric, logged)
+      if (!isLate) {
         if (pass === 0 && repeat === 0) firsts.push([series, logged])
         else this.add(series, logged)
       } else if (isUnsent(series, logged)) {
@@ -309,6 +351,8 @@ const byPosition = (a: Position, b: Position): number =>
 
 const keyOf = ({ pass, repeat }: Position): number | string => (repeat ? `${pass} ${repeat}` : pass)
 
+const isSent = ({ sealed, held }: Family, step: number): boolean => sealed.has(step) && held?.has(step) !== true
+
 /** For a step whose ordinary row has closed. */
 function isUnsent({ sent, lastRepeat }: Series, logged: PassValue): boolean {
   const { member, step, pass, repeat } = logged
@@ -318,7 +362,7 @@ function isUnsent({ sent, lastRepeat }: Series, logged: PassValue): boolean {
 
 const laterOf = ({ family }: Metric, { open }: Series): OpenPass[] =>
   [...open]
-    .flatMap(([step, passes]) => (family.sealed.has(step) ? [...passes.values()] : []))
+    .flatMap(([step, passes]) => (isSent(family, step) ? [...passes.values()] : []))
     .sort(byPosition)
 
 /** Of each rank, the value of its newest attempt, unless that is superseded. */

@@ -5,14 +5,15 @@
  * In: what State does while it applies a ledger. Out: groups of rows, all at one step and of one set of
  * ranks.
  * Invariants: numbers, order and points follow from the ledger alone, if it is applied `inParts`; a point
- * that is delivered (in the books of `local`) is in exactly one row of the stream, or waits in `changed`.
+ * that is delivered (in the books of `local`) is in exactly one row of the stream, or waits in `changed` or
+ * in a held row.
  * It keeps no rows: whoever wants them builds them while he is told.
  */
 import { groupBy } from '../group-by.ts'
 import { STREAM_ROWS } from '../limits.ts'
 import type { Merge } from './merge.ts'
 import type { Family, Member, Metric } from '../model.ts'
-import type { LaterPass, PassRow } from './pass-rows.ts'
+import type { LaterPass, PassLabel, PassRow } from './pass-rows.ts'
 import type { Entry, SealBody } from '../types.ts'
 import { survivors } from './surviving.ts'
 
@@ -30,12 +31,23 @@ export interface Group {
   isRewind?: true
   /** By metric: what a tracker gets instead if it keeps every pass over a step. */
   passes?: readonly (PassRow | undefined)[] | undefined
+  /** By metric: how such a tracker gets an amendment. */
+  labels?: readonly (PassLabel | undefined)[] | undefined
+  /**
+   * `held`: no rows and no numbers; these rows close, and come later as `released`, whose values are in the
+   * ledger only. `void`: a rewind has removed them while they were held. `repeat`: see unordered.ts.
+   */
+  kind?: 'held' | 'released' | 'void' | 'repeat'
+  /** The first row of a repeat. */
+  cuts?: boolean
 }
 
 export type Unsent = Pick<Group, 'metrics' | 'step' | 'of' | 'isRewind'>
 
 /** Called before the rows lose their values: `merge` has them, if the rows are no amendments. */
 export type TakeRows = (group: Group, merge: Merge) => void
+
+const NO_POINTS: readonly number[] = []
 
 export class RowStream {
   /** Number of the next row. */
@@ -47,6 +59,8 @@ export class RowStream {
   /** The lowest step to which each metric was rewound since the last `amend` note. */
   private readonly rewinds = new Map<Metric, number>()
   private of: readonly number[] = []
+  /** The metrics that have had a held row. Absent if there are none. */
+  declare private everHeld?: Set<Metric>
   /** How often closed rows were rewound. */
   rewindCount = 0
 
@@ -58,14 +72,49 @@ export class RowStream {
 
   /** Before the row closes. */
   seal(family: Family, step: number, at: number, passes?: Group['passes']): void {
-    if (family.sealed.has(step)) return
     const of = this.shared(this.merge.holders(family, step))
     if (of.length > 0) this.give({ metrics: family.metrics, step, of, amends: false, at, passes })
   }
 
+  /** In place of `seal`. Returns the members of the row's points. */
+  hold(family: Family, step: number, at: number): readonly number[] {
+    this.everHeld ??= new Set()
+    if (family.held === undefined) for (const metric of family.metrics) this.everHeld.add(metric)
+    this.give({ metrics: family.metrics, step, of: [], amends: false, at, kind: 'held' })
+    return this.shared(this.merge.holders(family, step))
+  }
+
+  /** For the held rows of a family from the step `from` on. */
+  releaser(
+    family: Family, from: number,
+  ): (step: number, of: readonly number[], at: number, passes: Group['passes']) => void {
+    const { metrics } = family
+    const survives = family.cuts === null ? () => true : survivors(family, from)
+    return (step, of, at, passes) => {
+      if (of.length === 0) return
+      const row = { metrics, step, of: this.shared(of), at }
+      if (survives(step)) this.give({ ...row, amends: false, passes, kind: 'released' })
+      else this.give({ ...row, amends: true, labels: passes, kind: 'void' })
+    }
+  }
+
+  repeat(family: Family, from: number, at: number): void {
+    const { metrics, sealed, held } = family
+    const survives = survivors(family, from)
+    let cuts = true
+    for (const step of sealed.from(from)) {
+      if (held?.has(step) === true || !survives(step)) continue
+      this.give({ metrics, step, of: NO_POINTS, amends: true, at, kind: 'repeat', cuts })
+      cuts = false
+    }
+  }
+
   amend(at: number, passes: readonly LaterPass[]): void {
     for (const group of passes) this.give({ ...group, amends: true, at })
-    for (const group of this.amendments()) this.give({ ...group, amends: true, at })
+    for (const group of this.amendments()) {
+      const labels = this.merge.passes?.labelsOf(group.metrics, group.step, at)
+      this.give({ ...group, amends: true, at, ...labels && { labels } })
+    }
     this.changed.clear()
     this.rewinds.clear()
   }
@@ -75,8 +124,11 @@ export class RowStream {
     for (const metric of metrics) this.rewinds.set(metric, Math.min(step, this.rewinds.get(metric) ?? step))
   }
 
-  /** What no `amend` note has sent off yet, in the order in which one will. */
+  /** What no `release` or `amend` note has sent off yet, in the order in which they will. */
   *unsent(): Iterable<Unsent> {
+    for (const { metrics, held } of new Set(Array.from(this.everHeld ?? [], ({ family }) => family))) {
+      for (const [step, { of, late }] of held ?? []) yield { metrics, step, of: [...of, ...late] }
+    }
     yield* this.merge.passes?.unsent() ?? []
     yield* this.amendments()
   }
@@ -101,9 +153,9 @@ export class RowStream {
       }
     }
     for (const [{ metrics }, { step }] of tails) yield { metrics, step, of: [], isRewind: true }
-    for (const [{ metrics, sealed, amended }, { step: from, survives, late }] of tails) {
+    for (const [{ metrics, sealed, amended, held }, { step: from, survives, late }] of tails) {
       for (const step of sealed.from(amended.has(from) ? from : from + 1)) {
-        if (survives(step)) yield { metrics, step, of: late.get(step) ?? [] }
+        if (held?.has(step) !== true && survives(step)) yield { metrics, step, of: late.get(step) ?? [] }
       }
     }
   }
@@ -125,7 +177,7 @@ export class RowStream {
 
   private give(group: Omit<Group, 'first'>): void {
     this.take({ first: this.next, ...group }, this.merge)
-    if (group.isRewind !== true) this.next += group.metrics.length
+    if (group.isRewind !== true && group.kind !== 'held') this.next += group.metrics.length
   }
 
   /** Mostly all ranks are in all rows: one list for all of them. */
@@ -138,7 +190,7 @@ export class RowStream {
 /** A seal of many rows as several of some, so that not all of them have to be in memory at once. */
 export function* inParts(entry: Entry): Iterable<Entry> {
   if (entry.type !== 'note' || entry.kind !== 'seal') return void (yield entry)
-  const { by, groups } = entry.body as SealBody
+  const { groups, ...rest } = entry.body as SealBody
   for (const { metrics, steps } of groups) {
     const rows = metrics.reduce((sum, [from, to]) => sum + to - from + 1, 0)
     const most = Math.max(1, Math.floor(STREAM_ROWS / rows))
@@ -146,7 +198,7 @@ export function* inParts(entry: Entry): Iterable<Entry> {
       for (let i = 0; i < count; i += most) {
         const part: SealBody['groups'][number]['steps'][number] =
           [start + stride * i, stride, Math.min(most, count - i)]
-        yield { ...entry, body: { by, groups: [{ metrics, steps: [part] }] } }
+        yield { ...entry, body: { ...rest, groups: [{ metrics, steps: [part] }] } }
       }
     }
   }

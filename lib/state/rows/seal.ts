@@ -16,7 +16,7 @@ import type { Block, Family, Launch, Rank, Role } from '../model.ts'
 import type { Repeats } from './repeats.ts'
 import { worldSizeOf } from '../membership/roles.ts'
 import { StepSet, type Run } from '../steps.ts'
-import type { NoteDraft, SealBody, SealedBy, StateOptions } from '../types.ts'
+import type { NoteDraft, RowGroups, SealBody, SealedBy, StateOptions } from '../types.ts'
 import { rangesOf } from '../metric-ranges.ts'
 
 type Chosen = Map<SealedBy, Map<Family, StepSet>>
@@ -176,8 +176,11 @@ function choose(chosen: Chosen, by: SealedBy, family: Family, step: number): voi
   steps.add(step)
 }
 
+const encode = (by: SealedBy, rows: ReadonlyMap<Family, StepSet>): SealBody =>
+  ({ by, groups: groupsOf(rows) })
+
 /** Families with the same steps share a group, so that 10,000 metrics of one step are one line. */
-function encode(by: SealedBy, rows: ReadonlyMap<Family, StepSet>): SealBody {
+export function groupsOf(rows: ReadonlyMap<Family, StepSet>): RowGroups {
   const groups = new Map<string, { ids: number[]; steps: Run[] }>()
   for (const [family, chosen] of rows) {
     const steps = chosen.toRuns()
@@ -186,5 +189,5 @@ function encode(by: SealedBy, rows: ReadonlyMap<Family, StepSet>): SealBody {
     groups.set(key, group)
     for (const metric of family.metrics) group.ids.push(metric.id)
   }
-  return { by, groups: [...groups.values()].map(({ ids, steps }) => ({ metrics: rangesOf(ids), steps })) }
+  return [...groups.values()].map(({ ids, steps }) => ({ metrics: rangesOf(ids), steps }))
 }

@@ -1,4 +1,4 @@
-"""Records from which the aggregator warns about steps (lib/state/rows/warnings.ts)."""
+"""Records from which the aggregator learns about repeated steps (lib/state/rows/)."""
 
 from typing import Set
 
@@ -10,6 +10,11 @@ class StepFacts:
     def __init__(self, recorder: Recorder) -> None:
         self._recorder = recorder
         self._repeated: Set[str] = set()
+
+    def keep_repeats(self) -> None:
+        """Trackers that keep several values of a step get all of this process's from now on."""
+        recorder = self._recorder
+        recorder.submit("other", None, lambda: recorder.payload(Kind.facts, {"keepsRepeats": True}))
 
     def note_repeated(self, name: str) -> None:
         """A value of `name` has replaced one that the script's own tracker would still show."""

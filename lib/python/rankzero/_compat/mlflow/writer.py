@@ -45,6 +45,8 @@ class Host:
         """By MLflow run and key, the stored name of a metric and its series."""
         self._owners: Dict[Tuple[str, str], Tuple[str, str]] = {}
         self._next: Dict[Tuple[str, str], int] = {}
+        if isinstance(self.run, WorkerRun):
+            self.run._step_facts.keep_repeats()
 
     def is_open(self) -> bool:
         return self.run._state() != "ended"
