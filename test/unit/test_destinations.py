@@ -105,6 +105,12 @@ class WandbChoicesTest(DropInTest):
         Path("wandb/settings").write_text("[default]\nproject = file\n")
         self.use(mock.patch.object(frames, "ask_json", return_value=[{"key": "old", "project": "default"}]))
         self.assertEqual([stored_project(one) for one in ("old", "new", None)], [None, "file", "file"])
+        with mock.patch.dict(os.environ, RANKZERO_KEY="old", RANKZERO_RESUME="allow"):
+            self.assertIsNone(stored_project(None))
+        for term, expected in [(1, "file"), (2, None)]:
+            Path("runs/named/status.json").write_text(json.dumps({"project": "default", "term": term}))
+            with mock.patch.dict(os.environ, RANKZERO_RUN="named"):
+                self.assertEqual(stored_project(None), expected)
 
 
 class ExperimentKeyTest(DropInTest):

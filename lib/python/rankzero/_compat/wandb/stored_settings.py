@@ -24,17 +24,21 @@ def stored_project(resumed_id: Any) -> Optional[str]:
         resumed_id: The ID that the script may resume, or None.
     """
     project = stored_setting("project")
-    if project is None or os.environ.get("RANKZERO_PROJECT") or _job_project() not in ("default", project):
+    if project is None or os.environ.get("RANKZERO_PROJECT") or _job_project() not in (None, project):
         return None
+    if os.environ.get("RANKZERO_RESUME") and not os.environ.get("RANKZERO_RUN"):
+        resumed_id = resumed_id or os.environ.get("RANKZERO_KEY")
     return None if resumed_id and _is_only_in_default(str(resumed_id), project) else project
 
 
-def _job_project() -> str:
-    """The flags of `rankzero run` do not reach the script, but show in the status of the job's run."""
+def _job_project() -> Optional[str]:
+    """The project that `rankzero run` has from a flag, or from the run that it resumes."""
     with suppress(KeyError, TypeError, ValueError):
         directory = os.path.join(os.environ["RANKZERO_DIR"], os.environ["RANKZERO_RUN"])
-        return str(read_status(directory)["project"])
-    return "default"
+        status = read_status(directory)
+        if status["project"] != "default" or status["term"] > 1:
+            return str(status["project"])
+    return None
 
 
 def _is_only_in_default(key: str, project: str) -> bool:
