@@ -250,7 +250,7 @@ const NO_BOUND = [
   '`asset()` and the file methods of the `comet_ml` drop-in copy in the calling thread, so a hung disk',
   '  blocks them.',
   'An upload that makes progress may take up to an hour. `sync` and the end of the run wait',
-  '  for it.',
+  '  for it. Uploads to W&B continue in the background instead of delaying the end.',
   'A command that is already reading when its disk hangs is blocked by the kernel until the disk recovers.',
   '  This also blocks the agent and the aggregator, but training does not wait for them.',
   'The disk on which rankzero, Node or Python is installed is assumed to respond.',

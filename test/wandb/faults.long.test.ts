@@ -213,6 +213,11 @@ describe('the safety net', () => {
     expect(job.backend).toMatchObject({ state: 'ended', pending: 0 })
   })
 
+  it('stays live through the 404s of a load balancer', async () => {
+    const job = await refused([{ status: 404 }, { status: 404 }, { status: 404 }, null])
+    expect([job.notices, stepsOf(job)]).toEqual(['', upTo(9)])
+  })
+
   const denied = { status: 200, body: { data: { upsertBucket: null }, errors: [{ path: ['upsertBucket'] }] } }
   it.each<[string, ...Parameters<typeof refused>]>([
     ...[401, 403, 413, 429, 500].map((status): [string, Fault[]] => [`${status}`, [{ status }]]),

@@ -67,3 +67,31 @@ it('shows a job while it trains, and has each step once after a kill and a resum
   expect(place.audit()).toMatchObject({ balanced: true, complete: true })
   expect(place.status().backends[1]?.link).toBe(`${server.url}/team/digits/runs/${server.run.name}`)
 })
+
+const STOPPABLE = `
+import time, rankzero
+run = rankzero.init()
+step = 0
+while not run.should_stop():
+    run.log({"loss": step}, step=step)
+    step += 1
+    time.sleep(0.1)
+run.asset(b"weights", name="last.pt")
+`
+
+it('stops at the Stop button, and uploads its last file after the exit', async () => {
+  let release = (): void => {}
+  const held = new Promise<void>((resolve) => (release = resolve))
+  server.delay = ({ path }) => (path.endsWith('last.pt') ? held : undefined)
+  const train = ['--backend', 'wandb', '--', PYTHON, script(place, STOPPABLE)]
+  const started = place.start(['run', ...train], envOf(place))
+  await until('the first steps', 120_000, () => (server.runs[0]?.history.length ?? 0) > 0)
+  server.run.stopped = true
+  const { code, stderr } = await started.ended
+  expect(code, stderr).toBe(0)
+  expect(stderr).toContain('stopped on request')
+  await until('the end of the run', 60_000, () => place.status().state === 'ended')
+  release()
+  await until('the last file', 60_000, () => server.run.announced.has('last.pt'))
+  expect([(await place.run(['sync'])).code, server.run.states]).toEqual([0, ['running', 'killed']])
+})

@@ -22,6 +22,7 @@ def training():
             )
     wandb.config.update({"seed": 7})
     run.summary["best"] = 0.5
+    run.alert("Loss spike", "at step 3", level="WARN")
     with open("model.txt", "w") as file:
         file.write("weights")
     wandb.save("model.txt")

@@ -108,6 +108,9 @@ describe.each(['live', 'end'])('with upload %s', (mode) => {
     expect(ours.server.run.violations).toEqual([])
     expect(ours.place.audit()).toMatchObject({ balanced: true, complete: true })
     if (launches[0] !== 'training' || mode !== 'live') return
+    // Intended difference: rankzero applies the wait between alerts itself.
+    const alerts = sdk.server.run.alerts.map((alert) => ({ ...alert, runName: ours.server.run.name }))
+    expect(ours.server.run.alerts).toEqual([{ ...alerts[0], waitDuration: 0 }])
 
     // These two are made only after a preemption or a lost position.
     const preempted = await sdk.run([python, SCRIPTS, 'preempted'])

@@ -44,8 +44,11 @@ export const WANDB_AXIS_VALUES_MAX = 1000
 export const WANDB_FILES_AT_ONCE = 20
 /** The longest group, job type and alert title that W&B's server accepts (characters). */
 export const [WANDB_GROUP_CHARS_MAX, WANDB_JOB_TYPE_CHARS_MAX, WANDB_ALERT_CHARS_MAX] = [128, 64, 63] as const
-/** Added to the usual timeouts (ms) for `file_stream`, for the 180 s of the wandb package. */
-export const WANDB_STREAM_PATIENCE_MS = 165_000
+/**
+ * Added to the usual timeouts (ms) for `file_stream`: the first, and the next after each timeout. A lost
+ * response is repeated before `sync` gives up, and a slow server gets the 180 s of the wandb package.
+ */
+export const WANDB_STREAM_PATIENCE_MS = [20_000, 60_000, 165_000] as const
 /** After so many 404s for a run that exists, the server lacks `file_stream`. They take about 10 s. */
 export const WANDB_NOT_FOUND_MAX = 5
 /** Shorter values of extra headers (characters) are no secrets, and hiding them would garble messages. */

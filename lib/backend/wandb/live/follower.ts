@@ -382,7 +382,7 @@ export class Follower {
       this.#failed(error)
       if (hasRecreated !== this.#hasRecreated) return this.#sendRest(status)
     }
-    return outcomeAtEnd(this.#failure)
+    return outcomeAtEnd(this.#failure, this.#options.server.isSilent)
   }
 
   /** With heartbeats, since W&B takes a silent run for crashed. One that has ended must stay so. */
@@ -421,8 +421,10 @@ export class Follower {
 }
 
 /** The outbox would take `refused` for final, and `unsure` would restart its backoff. */
-function outcomeAtEnd(failure: CallError | null): Outcome {
+function outcomeAtEnd(failure: CallError | null, isSilent: boolean): Outcome {
   if (failure === null) return { is: 'done' }
   const { outcome } = failure
-  return outcome.is === 'refused' ? { ...outcome, is: 'later', stuck: true } : { ...outcome, is: 'later' }
+  return outcome.is === 'refused' || isSilent
+    ? { ...outcome, is: 'later', stuck: true }
+    : { ...outcome, is: 'later' }
 }

@@ -112,6 +112,8 @@ export class WandbServer {
   readonly #exhaustedUntil = new Map<string, number>()
   /** The 404s of `file_stream` since its last success. */
   #notFound = 0
+  /** How often `file_stream` has timed out, and how often in a row. */
+  readonly #timeouts = { all: 0, inRow: 0 }
 
   constructor(access: WandbAccess) {
     this.#access = access
@@ -124,6 +126,11 @@ export class WandbServer {
 
   get calls(): CallsStatus | null {
     return this.#api?.calls.view() ?? null
+  }
+
+  /** It has not responded within any of the timeouts, so the end of a run should not wait for it again. */
+  get isSilent(): boolean {
+    return this.#timeouts.inRow >= WANDB_STREAM_PATIENCE_MS.length
   }
 
   get recreates(): boolean {
@@ -164,12 +171,19 @@ export class WandbServer {
   /** Returns the body of the response. */
   async stream(path: RunPath, body: object): Promise<Json> {
     const url = `/files/${[path.entity, path.project, path.run].map(encodeURIComponent).join('/')}/file_stream`
+    const patienceMs = Math.max(...WANDB_STREAM_PATIENCE_MS.slice(0, this.#timeouts.all + 1))
+    const begun = monotonicMs()
     try {
-      const answer = await this.#post(url, 'file_stream', body, WANDB_STREAM_PATIENCE_MS)
+      const answer = await this.#post(url, 'file_stream', body, patienceMs)
       this.#notFound = 0
+      this.#timeouts.inRow = 0
       return objectOf(answer.body)
     } catch (error) {
       const failure = CallError.from(error)
+      if (failure.status === 0 && monotonicMs() - begun >= patienceMs) {
+        this.#timeouts.all++
+        this.#timeouts.inRow++
+      }
       throw [404, 410].includes(failure.status) ? await this.#explain(failure, path) : failure
     }
   }

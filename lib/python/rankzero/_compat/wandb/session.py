@@ -190,7 +190,7 @@ class Session:
     def alert(self, title: str, text: str = "", level: Any = None, wait_duration: Any = None) -> None:
         """As in wandb; `wait_duration` is in seconds or a timedelta."""
         self.run.alert(title, text, level, wait_duration)
-        # Trackers get no findings, and only this line has the text of each rank.
+        # Most trackers get no alerts, and only this line has the text of each rank.
         self.run.text("%s: %s" % (title, text))
 
     def finish(self, exit_code: Optional[int] = None, error: Optional[BaseException] = None) -> None:
