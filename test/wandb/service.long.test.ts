@@ -1,4 +1,4 @@
-/** Live delivery to a server with the limits and features of the real service, and the last files of a run. */
+/** Live delivery with the limits and features of the real service, and the last files of a run. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { WandbServer } from '../../lib/backend/wandb/live/server.ts'
 import { HttpClient, type Connect } from '../../lib/http/index.ts'

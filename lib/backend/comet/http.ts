@@ -102,7 +102,7 @@ export class Http {
       ...bytesMax === undefined ? {} : { bytesMax }, isBatch: kind === 'metric' || kind === 'output',
     }
     if (form === undefined) return call
-    const { boundary, ...upload } = formOf(form, (content) => this.sent.count(this.options.contentOf!(content)))
+    const { boundary, ...upload } = formOf(form, (one) => this.sent.count(this.options.contentOf!(one)))
     return { ...call, upload, headers: { 'content-type': `multipart/form-data; boundary=${boundary}` } }
   }
 }

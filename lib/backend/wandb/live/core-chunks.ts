@@ -26,7 +26,7 @@ export const pointsOf = (lines: readonly Line[]): number => lines.reduce((sum, {
 
 /** The field `files` of a request; absent if it would be empty. */
 export function filesOf(chunk: Chunk, summary: string | null): { files?: object } {
-  const files = chunk.map(({ stream, offset, lines }) => [
+  const files = chunk.map(({ stream, offset, lines }): [string, object] => [
     FILE_NAMES[stream],
     { offset, content: lines.map(({ text }) => text) },
   ])

@@ -19,7 +19,7 @@ export function lastStepOf({ historyTail, summaryMetrics }: Json, lineCount: num
   return Math.max(lineCount - 1, Number(ofTail ?? -1), Number(ofSummary ?? -1))
 }
 
-/** W&B's Stop button sets a flag, which may outlast the job that it was meant for. So only a change counts. */
+/** W&B's Stop button sets a flag, which may outlast the job it was meant for. So only a change counts. */
 export class StopButton {
   /** The flag was set before this process saw it clear. */
   isStale = false

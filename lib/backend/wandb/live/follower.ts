@@ -26,7 +26,7 @@ export interface FollowerOptions extends Route {
 }
 
 const IN_BACKGROUND =
-  'files are still uploading in the background: run rankzero sync to wait for them, before this node shuts down'
+  'files are still uploading in the background: run rankzero sync on this node to wait for them'
 const STALE_STOP = 'W&B marks the run as stopped from an earlier request, which this job ignores'
 
 export class Follower {

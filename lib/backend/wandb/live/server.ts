@@ -170,7 +170,8 @@ export class WandbServer {
 
   /** Returns the body of the response. */
   async stream(path: RunPath, body: object): Promise<Json> {
-    const url = `/files/${[path.entity, path.project, path.run].map(encodeURIComponent).join('/')}/file_stream`
+    const { entity, project, run } = path
+    const url = `/files/${[entity, project, run].map(encodeURIComponent).join('/')}/file_stream`
     const patienceMs = Math.max(...WANDB_STREAM_PATIENCE_MS.slice(0, this.#timeouts.all + 1))
     const begun = monotonicMs()
     try {
@@ -242,7 +243,7 @@ export class WandbServer {
     return model === null || bucket === null ? null : objectOf(bucket)
   }
 
-  /** A 404 or 410 may mean a deleted run, a load balancer without a route, or a server without the endpoint. */
+  /** A 404 or 410 may mean a deleted run, a load balancer without a route, or a missing endpoint. */
   async #explain({ status, outcome, message }: CallError, path: RunPath): Promise<CallError> {
     const run = await this.#find(path).catch(() => undefined)
     if (run === null) return new DeletedError(path)
