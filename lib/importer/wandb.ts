@@ -1,8 +1,6 @@
 /** Imports `.wandb` files (wandb/proto/wandb_internal.proto). */
 import { CONFIG, EXIT, FILES, HISTORY, OUTPUT, RUN, STATS, SUMMARY } from '../backend/wandb/core-records.ts'
-import { NAMES_MAX } from '../logger/limits.ts'
 import { isName } from '../logger/values/values.ts'
-import type { Bodies } from '../record/index.ts'
 import { Lines } from '../record/lines.ts'
 import { isTree, newTree, numberOf, pathOf, setPath, valueOf, type Tree } from './core-items.ts'
 import type { Message } from '../backend/core-proto-read.ts'
@@ -53,8 +51,6 @@ export function importWandb({ files }: Source, writer: RunWriter): number | null
     summary: newTree(),
     tags: [],
     lastStep: -1,
-    definitions: new Map(),
-    nested: new Map(),
     aggregated: new Set(),
   }
   let exit: number | null = null
@@ -74,9 +70,6 @@ interface RunFacts {
   summary: Tree
   tags: string[]
   lastStep: number
-  definitions: Map<string, Bodies['define']>
-  /** The names of nested metrics, by their keys joined with dots. */
-  nested: Map<string, string>
   /** The names and patterns that `define_metric` gave a summary. */
   aggregated: Set<string>
 }
@@ -167,8 +160,7 @@ class FileImporter {
   }
 
   #value(path: readonly string[], value: unknown, step: number, values: Map<string, number>): void {
-    const [name, number] = [path.join('/'), numberOf(value)]
-    if (number !== undefined && path.length > 1) this.#nested(path.join('.'), name)
+    const [name, number] = [path.join('.'), numberOf(value)]
     const { report } = this.#writer
     if (number !== undefined && values.has(name)) report.skip('values with a duplicate name', name)
     else if (number !== undefined) values.set(name, number)
@@ -176,22 +168,6 @@ class FileImporter {
     else if (!isTree(value) || path.length > IMPORT_DEPTH_MAX) report.skip('non-numeric values', name)
     else if (typeof value['_type'] === 'string') this.#media.store(name, step, value)
     else for (const key of Object.keys(value).sort()) this.#value([...path, key], value[key], step, values)
-  }
-
-  /** `define_metric` joins nested keys with dots, so its declarations are repeated with the stored name. */
-  #nested(dotted: string, name: string): void {
-    const { nested, definitions } = this.#run
-    if (nested.has(dotted) || nested.size >= NAMES_MAX) return
-    nested.set(dotted, name)
-    for (const definition of definitions.values()) {
-      if (definition.metric === dotted || definition.stepMetric === dotted) this.#define(definition)
-    }
-  }
-
-  #define({ metric, best, stepMetric }: Bodies['define']): void {
-    const { nested } = this.#run
-    const axis = stepMetric === undefined ? undefined : (nested.get(stepMetric) ?? stepMetric)
-    this.#writer.record('define', { metric: nested.get(metric) ?? metric, best, stepMetric: axis })
   }
 
   /** W&B stores a metric's `define_metric` summaries as one object; the drop-in as `<name>.<kind>`. */
@@ -202,7 +178,7 @@ class FileImporter {
       glob.endsWith('*') ? dotted.startsWith(glob.slice(0, -1)) : dotted === glob
     const isAggregate = summaries.length > 0 && summaries.every(([kind]) => AGGREGATES.has(kind))
     if (!isAggregate || ![...this.#run.aggregated].some(matches)) return false
-    for (const [kind, one] of summaries) this.#run.summary[`${path.join('/')}.${kind}`] = one
+    for (const [kind, one] of summaries) this.#run.summary[`${dotted}.${kind}`] = one
     return true
   }
 
@@ -247,8 +223,7 @@ class FileImporter {
     const best = ([undefined, 'min', 'max'] as const)[record.number(METRIC.goal)] ?? bySummary
     const stepMetric = record.text(METRIC.stepMetric) || undefined
     if (!isName(metric) || (best ?? stepMetric) === undefined) return
-    this.#run.definitions.set(metric, { metric, best, stepMetric })
-    this.#define({ metric, best, stepMetric })
+    this.#writer.record('define', { metric, best, stepMetric })
   }
 
   #output(record: Message): void {

@@ -6,7 +6,7 @@ import { imported, readerOf, seriesOf, type Series } from '../importer/kit.ts'
 import { WheelPlace } from '../packages/wheel.ts'
 import { environment } from './environment.ts'
 
-const METRICS = ['loss', 'nested/x', 'epoch', 'val/loss']
+const METRICS = ['loss', 'nested.x', 'epoch', 'val/loss']
 
 it('imports an offline run that was resumed', { timeout: 600_000 }, async () => {
   const python = await environment('wandb', 'newest')
@@ -33,13 +33,13 @@ it('imports an offline run that was resumed', { timeout: 600_000 }, async () => 
   expect(run.params).toMatchObject({ model: { depth: 2 }, lr: 0.5 })
   expect(JSON.stringify(run.params)).not.toContain('not-for-the-ledger')
   expect(run.status.summary).toEqual([
-    { key: 'nested/x.max', value: 0 },
+    { key: 'nested.x.max', value: 0 },
     { key: 'test', value: { acc: 0.9 } },
     { key: 'val/loss.min', value: 0 },
   ])
   const metrics = Object.fromEntries(run.status.metrics.map((one) => [one.metric, one]))
   expect(metrics['val/loss']).toMatchObject({ stepMetric: 'epoch', best: { step: 7, value: 0 } })
-  expect(metrics['nested/x']).toMatchObject({ best: { step: 0 } })
+  expect(metrics['nested.x']).toMatchObject({ best: { step: 0 } })
   expect([...run.texts()]).toContainEqual(expect.objectContaining({ line: 'hello' }))
   expect([...run.histograms()]).toMatchObject([{ name: 'h', step: 400 }])
   expect(run.assets.map(({ name }) => name)).toEqual(['image.png', 'images/0.png', 'table.csv'])

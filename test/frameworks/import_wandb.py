@@ -55,7 +55,7 @@ def records(path):
 def history(path):
     rows = (record.history.item for record in records(path) if record.HasField("history"))
     return [
-        {"/".join(item.nested_key) or item.key: json.loads(item.value_json) for item in row} for row in rows
+        {".".join(item.nested_key) or item.key: json.loads(item.value_json) for item in row} for row in rows
     ]
 
 

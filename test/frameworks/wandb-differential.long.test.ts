@@ -31,11 +31,11 @@ type RealSequence = Sequence & { rows: Row[]; storedConfig: Values }
 const [FIRST = 0, COUNT = 12] = process.env['WANDB_SEEDS']?.split(':').map(Number) ?? []
 const SCRIPT = ['wandb_sequences.py', String(FIRST), String(COUNT)]
 
-/** Intended difference: the keys of nested dicts are joined with `/`. */
+/** W&B names nested keys with dots. */
 function flat(values: Values, prefix = ''): Values {
   const entries = Object.entries(values).flatMap(([key, value]) =>
     value?.constructor === Object
-      ? Object.entries(flat(value as Values, `${prefix}${key}/`))
+      ? Object.entries(flat(value as Values, `${prefix}${key}.`))
       : [[prefix + key, value]],
   )
   return Object.fromEntries(entries) as Values
@@ -80,8 +80,7 @@ function withAxisCopies(stored: Map<string, number>, real: RealSequence): Map<st
 const comparable = (values: Values): Values =>
   Object.fromEntries(
     Object.entries(flat(values)).map(([key, value]) => [
-      // Intended difference: the stored name of an aggregate is `loss.min`.
-      key.replace('.', '/'),
+      key,
       key.endsWith('mean') && typeof value === 'number' ? Number(value.toPrecision(12)) : value,
     ]),
   )

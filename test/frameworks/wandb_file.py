@@ -11,7 +11,7 @@ del sys.path[0]
 
 
 def _items(items):
-    return {"/".join(item.nested_key) or item.key: json.loads(item.value_json) for item in items}
+    return {".".join(item.nested_key) or item.key: json.loads(item.value_json) for item in items}
 
 
 def read(path):

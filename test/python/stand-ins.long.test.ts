@@ -84,11 +84,11 @@ it('wandb: steps, nested names, files, and one line for what is missing', async 
     expect(done.stderr.match(/^rankzero: .*wandb: .*/gm)).toHaveLength(2)
     expect(place.points().map(({ metric, step, value }) => [metric, step, value])).toEqual([
       ['far', 10, 1], ...[0, 1, 2].map((step) => ['lr', step, 0.1]),
-      ...[0, 1, 2].map((step) => ['train/loss', step, step]),
+      ...[0, 1, 2].map((step) => ['train.loss', step, step]),
     ])
     expect(place.status()).toMatchObject({ project: 'p', name: 'n', status: 'finished' })
     expect(place.status().counts).toEqual([
-      { type: 'histogram', name: 'w/all', step: 10 }, { type: 'histogram', name: 'np', step: 10 },
+      { type: 'histogram', name: 'w.all', step: 10 }, { type: 'histogram', name: 'np', step: 10 },
     ])
     const [table] = place.status().assets!.newest
     expect([table!.name, table!.type, table!.step]).toEqual(['table.csv', 'table', 10])

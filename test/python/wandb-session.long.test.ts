@@ -100,7 +100,7 @@ it('keeps rows, summaries and concurrent runs as wandb does', async () => {
   expect(metrics.find(({ metric }) => metric === 'v/acc')).toMatchObject({ stepMetric: 'epoch' })
   expect(Object.fromEntries(summary!.map(({ key, value }) => [key, value]))).toMatchObject({
     a: { max: 4 },
-    'n/x.mean': 7 / 3,
+    'n.x.mean': 7 / 3,
     q: { u: 1, v: 2 },
     s: 'text',
   })

@@ -44,7 +44,7 @@ function testsOf(age: Age): void {
 
   it('records metrics, config, summary, files and artifacts', () => {
     expect(place.stepsOf('loss')).toEqual({ 0: [0, 2, 4] })
-    expect(place.stepsOf('val/acc')).toEqual({ 0: [4] })
+    expect(place.stepsOf('val.acc')).toEqual({ 0: [4] })
     expect(seen).toMatchObject({ summary: [5, { min: 1 }, 0.5, 0.75], version: 'v0' })
     const status = place.status()
     expect(status).toMatchObject({ status: 'finished', project: 'tap', name: 'renamed', tags: ['a'] })

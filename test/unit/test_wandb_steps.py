@@ -111,9 +111,9 @@ class HistoryTest(WandbTest):
 
     def test_values(self):
         for data, stored, summary, refused in [
-            ({"val": {"a": 1, "b": {"c": 2}}}, {"val/a": 1, "val/b/c": 2}, None, {}),
+            ({"val": {"a": 1, "b": {"c": 2}}}, {"val.a": 1, "val.b.c": 2}, None, {}),
             ({"a": True, "text": "hello", "nothing": None}, {"a": 1}, None, {}),
-            ({"a/b": 1, "a": {"b": 2}}, {"a/b": 2}, {"a": {"b": 2}}, {"duplicate": 1}),
+            ({"a.b": 1, "a": {"b": 2}}, {"a.b": 2}, {"a": {"b": 2}}, {"duplicate": 1}),
             ({"a": Fraction(1, 2)}, {"a": 0.5}, {"a": 0.5}, {}),
         ]:
             with self.subTest(data):
@@ -147,12 +147,21 @@ class HistoryTest(WandbTest):
         expected = {"numpy": 1, "cpu": 1, "device": 2, "array": 2, "other": 2, "tracked": {"max": 1}}
         self.assertEqual(dict(run.summary.items()), {**expected, "_step": 0})
 
+    def test_a_resumed_run_with_the_former_name_of_a_nested_key_is_told_so(self):
+        run = self.start()
+        names = ("old/loss", "both/loss", "both.loss")
+        run.summary._store.restore([{"metric": name, "value": 1} for name in names], {})
+        run.log({"both": {"loss": 2}, "old": {"loss": 2}, "new": {"loss": 2}})
+        self.assertEqual(self.finish().logged, [(0, {"both.loss": 2, "old.loss": 2, "new.loss": 2})])
+        self.assertEqual(self.stderr().count("the resumed run has"), 1)
+        self.assertIn("log the flat key 'old/loss'", self.stderr())
+
     def test_a_dict_that_contains_itself_is_cut_off(self):
         data = {"x": 1}
         data["a"] = data
         self.start().log(data)
         [(_, values)] = self.finish().logged
-        self.assertLessEqual({"a/" * depth + "x" for depth in range(DEPTH_MAX)}, set(values))
+        self.assertLessEqual({"a." * depth + "x" for depth in range(DEPTH_MAX)}, set(values))
 
     def test_a_wrong_argument_is_reported_and_takes_no_step(self):
         self.start().log([1, 2])
@@ -227,7 +236,7 @@ class DefineMetricTest(WandbTest):
         self.assertEqual(dict(run.summary["a"]), {"max": 1})
         self.assertIn("define_metric(summary='median'): it is ignored", self.stderr())
 
-    def test_nested_metrics_can_be_spelled_with_dots(self):
+    def test_definitions_apply_to_nested_metrics(self):
         data = {"val": {"loss": 1}, "train": {"x": 2, "y": 3}, "top": {"k": 4}}
         for is_logged_first in (False, True):
             with self.subTest(is_logged_first=is_logged_first):
@@ -240,11 +249,5 @@ class DefineMetricTest(WandbTest):
                 run.log(data)
                 summary, declared = dict(run.summary.items()), self.declared()
                 self.assertEqual(summary["val"], {"loss": {"min": 1}})
-                expected = {"val.*": ("min", None), "val/loss": ("min", None), "top*": ("max", None)}
-                self.assertEqual(declared, {**expected, "acc": (None, "train/y")})
-
-    def test_an_axis_gets_its_nested_name_when_it_is_first_logged(self):
-        run = self.start()
-        run.define_metric("acc", step_metric="train.y")
-        run.log({"acc": 1, "train": {"y": 2}})
-        self.assertEqual(self.declared(), {"acc": (None, "train/y")})
+                expected = {"val.*": ("min", None), "top*": ("max", None)}
+                self.assertEqual(declared, {**expected, "acc": (None, "train.y")})

@@ -26,12 +26,12 @@ class SweepGoalTest(test_wandb_steps.WandbTest):
             ({"name": "score"}, {}, "score", "min"),
             ({"name": "score", "goal": "up"}, {}, "score", None),
             (None, {}, "score", None),
-            (nested, {}, "val/score", "max"),
+            (nested, {}, "val.score", "max"),
             (MAXIMIZE, {"score": {"step_metric": "epoch"}}, "score", "max"),
             (MAXIMIZE, {"score": {"summary": "min"}}, "score", "min"),
             (MAXIMIZE, {"s*": {"goal": "minimize"}}, "score", "min"),
-            (nested, {"val.score": {"summary": "min"}}, "val/score", "min"),
-            (nested, {"val*": {"summary": "min"}}, "val/score", "min"),
+            (nested, {"val.score": {"summary": "min"}}, "val.score", "min"),
+            (nested, {"val*": {"summary": "min"}}, "val.score", "min"),
         ]:
 
             def train(definitions=definitions):

@@ -47,7 +47,7 @@ class History:
         """As `wandb.log()`, but it warns where wandb raises.
 
         Args:
-            data: Metric names and their values. Nested dicts are flattened with `/`.
+            data: Metric names and their values. Nested dicts are flattened with `.`.
             step: The step of the values. A higher step than the current one commits the current row.
             commit: Whether to commit the row and advance the step. Defaults to True without `step`.
         """
@@ -108,14 +108,21 @@ class History:
             if type(value) not in NUMBERS and isinstance(value, Mapping) and len(below) < DEPTH_MAX:
                 self._flatten(value, below, flat)
                 continue
-            name = "/".join(below)
+            name = ".".join(below)
             if path and name not in self._summary.paths:
                 self._summary.paths[name] = below
-                self._definitions.add_nested(name, below)
+                self._warn_if_renamed(name, "/".join(below))
             if name in flat:
                 self._run._refuse("duplicate", {name: flat[name]})
             flat[name] = value
         return flat
+
+    def _warn_if_renamed(self, name: str, former: str) -> None:
+        """A flat key can have that name too, and ranks on other nodes may not see it, so it is not adopted."""
+        restored = self._summary.restored
+        if former in restored and name not in restored:
+            what = "the resumed run has '%s', but the nested key is now stored as '%s'" % (former, name)
+            say_once("wandb", "log()", what + ": log the flat key '%s' to continue that curve" % former)
 
     def _write(self, data: Mapping[str, Any], step: int) -> Dict[str, Any]:
         """Stores values of any type, and returns what the summary shows of them."""

@@ -1,6 +1,6 @@
 """wandb's `define_metric()`, as declarations of a rankzero run."""
 
-from typing import Any, Dict, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
+from typing import Any, Dict, Mapping, NamedTuple, Optional, Set, Tuple
 
 from ...types import Run as OurRun
 from ..shims import say_once
@@ -29,8 +29,6 @@ class Definitions:
         """Kept apart from the script's definitions, because they must not change the summary."""
         self._ranked: Set[str] = set()
         self._metrics: Dict[str, Metric] = {}
-        self._dotted: Dict[str, str] = {}
-        """wandb's name of each nested metric (`val.loss`), by its name in rankzero (`val/loss`)."""
         self._summaries: Dict[str, Tuple[str, ...]] = {}
         """A cache of `summary_of`."""
 
@@ -46,8 +44,6 @@ class Definitions:
         )
         self._summaries = {}
         self._declare(name, metric)
-        for nested in list(self._dotted):
-            self._declare_nested(nested)
         for ranked in list(self._ranked):
             self._declare_goal(ranked)
         return metric
@@ -56,21 +52,10 @@ class Definitions:
         for name in self._sweep_goals:
             self._declare_goal(name)
 
-    def add_nested(self, name: str, path: Sequence[str]) -> None:
-        """Applies the definitions that spell the new nested metric `name` with dots."""
-        dotted = self._dotted[name] = ".".join(path)
-        self._summaries.pop(name, None)
-        self._declare_nested(name)
-        if dotted in self._sweep_goals:
-            self._declare_goal(name)
-        for metric in list(self._metrics.values()):
-            if metric.step_metric == dotted:
-                self._declare(metric.name, metric)
-
     def summary_of(self, name: str) -> Tuple[str, ...]:
         kinds = self._summaries.get(name)
         if kinds is None:
-            metric = self._find(name) or self._find(self._dotted.get(name, name))
+            metric = self._find(name)
             kinds = self._summaries[name] = () if metric is None else metric.summary
         return kinds
 
@@ -81,23 +66,15 @@ class Definitions:
         globs = [glob for glob in list(self._metrics) if glob[-1:] == "*" and name.startswith(glob[:-1])]
         return self._metrics[max(globs, key=len)] if globs else None
 
-    def _declare_nested(self, name: str) -> None:
-        metric = self._find(self._dotted[name])
-        if metric is not None and "." in metric.name:
-            self._declare(name, metric)
-
     def _declare_goal(self, name: str) -> None:
         """The script's direction wins. It is repeated by name, because a name outranks a glob."""
-        dotted = self._dotted.get(name, name)
-        own = self._find(name) or self._find(dotted)
-        best = (own and own.best) or self._sweep_goals.get(dotted) or self._sweep_goals[name]
+        own = self._find(name)
+        best = (own and own.best) or self._sweep_goals[name]
         self._ranked.add(name)
         self._run.define(name, best=best)
 
     def _declare(self, name: str, metric: Metric) -> None:
         best, axis = metric.best, metric.step_metric
-        if axis is not None and "." in axis:
-            axis = next((nested for nested, dotted in list(self._dotted.items()) if dotted == axis), axis)
         if best is not None or axis is not None:
             self._run.define(name, best=best, step_metric=axis)
 

@@ -63,6 +63,8 @@ class SummaryStore:
         """Logged but not committed. wandb adds a row to the summary when it commits the row."""
         self.paths: Dict[str, Path] = {}
         """The keys in nested dicts that a metric name stands for."""
+        self.restored: Set[str] = set()
+        """The metrics that a resumed run had before this job."""
         self.lock = threading.RLock()
         """Guards this store and the step of the history."""
         self._definitions = definitions
@@ -154,6 +156,7 @@ class SummaryStore:
         assigned = {key: value for key, value in stored.items() if value is not None}
         for metric in metrics:
             name = metric["metric"]
+            self.restored.add(name)
             saved = {kind: assigned.pop("%s.%s" % (name, kind), None) for kind in SUMMARIES}
             if type(metric["value"]) not in AGGREGATED:
                 continue

@@ -1,4 +1,4 @@
-"""wandb joins the keys of a nested metric with dots, and rankzero with slashes."""
+"""wandb joins the keys of a nested metric with dots, and `rankzero.Run.log()` with slashes."""
 
 from typing import Collection, Optional
 

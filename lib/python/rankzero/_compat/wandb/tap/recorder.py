@@ -88,7 +88,7 @@ class Recorder:
     def summary(self, summary_record: Any) -> None:
         store = self.session.summary._store
         for item in summary_record.update:
-            if not media.store(self.session, "/".join(item.key), item.value, CountedStep(self.session.step)):
+            if not media.store(self.session, ".".join(item.key), item.value, CountedStep(self.session.step)):
                 store.assign(tuple(item.key), find("util:json_friendly_val")(item.value))
         for item in summary_record.remove:
             if item.key[0] in self.session.summary:
