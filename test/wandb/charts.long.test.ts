@@ -6,6 +6,7 @@ import { FRONTIER_HOLD_MS } from '../../lib/delivery/limits.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { chartOf, curvesOf } from './curves.ts'
 import { Job, startServer, withoutTimes, type Lines } from './job.ts'
+import type { Fault, Request } from './server.js'
 
 type Script = (job: Job) => Promise<void>
 
@@ -215,6 +216,62 @@ it("keeps the script's steps when the automatic metrics count faster", async () 
   const omission = { cause: 'downsampled', count: 240 - sent.length, names: ['torch/lr'] }
   const warning = expect.stringContaining('RANKZERO_WANDB_UPLOAD=end')
   expect(job.backend).toMatchObject({ pending: 0, omissions: [omission], warning })
+})
+
+describe("a script's resume_from", () => {
+  const isRewind = ({ operation }: Request): boolean => operation === 'RewindRun'
+
+  /** Trains to step 9, rewinds to step 4, and trains to step 7. The rewinds get `faults` in turn. */
+  async function rewound(faults: (Fault | null)[], resumeFrom: number | null = 4): Promise<Job> {
+    const job = new Job(await startServer())
+    job.server.fault = (request) =>
+      isRewind(request) ? (faults.length > 1 ? faults.shift() : faults[0]) : null
+    await train(job.start(1), 0, 10, [0])
+    await job.end()
+    job.desk.now += 1000
+    job.start(1).say(0, Kind.open, { source: 'env', dropIn: { name: 'wandb', resumeFrom } })
+    job.say(0, Kind.resume, { step: 4 })
+    for (const step of [5, 6, 7]) job.log(0, step, { loss: 100 + step })
+    await job.ticks(16)
+    await job.kill()
+    await job.serve().end()
+    return job
+  }
+  const SURVIVING = valuesOf(0, 8, (step) => (step > 4 ? 100 + step : step))
+  const LOST = { status: 0, isStored: true }
+
+  it.each<[string, (Fault | null)[]]>([
+    ['at once', [null]],
+    ['after an outage', [{ status: 503 }, { status: 429 }, null]],
+    ['with a lost response', [LOST, null]],
+    ['with no response at all', [LOST]],
+  ])('rewinds the run in W&B: %s', async (_, faults) => {
+    const job = await rewound([...faults])
+    const { run } = job.server
+    expect([chartOf(run, 'loss'), run.history.length, run.axes]).toEqual([SURVIVING, 8, {}])
+    expect(run).toMatchObject({ violations: [], summary: { loss: 107, _step: 7 }, exitcode: 0 })
+    expect(job.audit()).toMatchObject({ pending: 0, thinned: 0, problems: [] })
+    if (faults[0] !== null) return
+    expect(job.server.requests.filter(isRewind)).toHaveLength(1)
+    await job.losePosition().sync('failed')
+    expect([chartOf(run, 'loss'), run.history.length, run.violations]).toEqual([SURVIVING, 8, []])
+  })
+
+  it.each<[string, Fault]>([
+    ['an unknown mutation', { status: 200, body: { errors: [{ message: 'no such field' }] } }],
+    ['403', { status: 403 }],
+    ['500', { status: 500 }],
+  ])('sends the retrained steps if the server refuses with %s', async (_, fault) => {
+    const { server } = await rewound([fault])
+    expect(server.requests.some(isRewind)).toBe(true)
+    expect(chartOf(server.run, 'loss')).toEqual({ ...SURVIVING, 8: 8, 9: 9 })
+    expect(server.run).toMatchObject({ violations: [], summary: { loss: 107 }, axes: { loss: STEP_AXIS } })
+  })
+
+  it('is the only rewind that deletes lines', async () => {
+    const { server } = await rewound([null], null)
+    expect([server.requests.filter(isRewind), server.run.history.length]).toEqual([[], 13])
+  })
 })
 
 it('offers the command `wandb sync` only when the run has ended', async () => {

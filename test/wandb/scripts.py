@@ -51,7 +51,7 @@ def resumed():
 def rewound():
     wandb.init(project="digits", resume_from="resumed?_step=2")
     for step in range(3, 8):
-        wandb.log({"loss": step}, step=step)
+        wandb.log({"loss": 100 + step}, step=step)
 
 
 def preempted():

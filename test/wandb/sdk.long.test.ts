@@ -35,11 +35,10 @@ function comparable(values: Values, run: FakeRun, prefix = ''): Values {
       expect([stored, run.announced.has(String(path))]).toEqual([(value as Values)['sha256'], true])
       return [[name, { caption, width, height }]]
     }
-    // Intended difference: the keys of nested dicts are joined with `/`.
-    return Object.entries(comparable(value as Values, run, `${prefix}${name}/`))
+    return Object.entries(comparable(value as Values, run, `${prefix}${name}.`))
   })
   // Intended difference: each line has its true step.
-  return Object.fromEntries(entries.filter(([name]) => !name.startsWith('_wandb/') && name !== STEP_AXIS))
+  return Object.fromEntries(entries.filter(([name]) => !name.startsWith('_wandb.') && name !== STEP_AXIS))
 }
 
 function shown(run: FakeRun): Values {
@@ -126,6 +125,22 @@ describe.each(['live', 'end'])('with upload %s', (mode) => {
   })
 })
 
+it.each(['live', 'end'])('rewinds the run for resume_from as the wandb package does: %s', async (mode) => {
+  const [sdk, ours] = [await openSite(python), await openSite(python)]
+  for (const args of ['resumed 0', 'rewound']) {
+    const real = await sdk.run([python, SCRIPTS, ...args.split(' ')])
+    const taken = await script(ours, args, { RANKZERO_WANDB_UPLOAD: mode })
+    expect([real.code, taken.code], real.stderr + taken.stderr).toEqual([0, 0])
+  }
+  expect(sdk.server.run.history.map(({ loss }) => loss)).toEqual([0, 1, 2, 103, 104, 105, 106, 107])
+  expect(shown(ours.server.run)).toEqual(shown(sdk.server.run))
+  const [known, used] = [sdk, ours].map(({ server }) =>
+    fieldsOf(server.requests.filter(({ operation }) => operation === 'RewindRun')),
+  )
+  expect(known).toEqual(expect.arrayContaining(used!))
+  expect(ours.place.audit()).toMatchObject({ balanced: true, complete: true })
+})
+
 describe('wandb sync', () => {
   const stepsOf = ({ server }: Site): unknown[] => server.run.history.map(({ _step }) => _step)
   const isHistory = ({ body }: Request): boolean => body['files']?.['wandb-history.jsonl'] !== undefined
@@ -155,18 +170,6 @@ describe('wandb sync', () => {
     expect(stderr).toContain('stays pending, because wandb sync could repeat the steps that W&B has')
     expect(stepsOf(site)).toHaveLength(5)
     expect(site.place.status().backends[1]).toMatchObject({ pending: 5 })
-  })
-
-  it('does not count as delivered the steps that a resumed run logs again', async () => {
-    const site = await openSite(python)
-    await script(site, 'resumed 0', END)
-    const { stderr } = await script(site, 'rewound', END)
-    expect(stepsOf(site), stderr).toHaveLength(8)
-    const { balanced, backends } = site.place.audit()
-    expect([balanced, backends.at(-1)], stderr).toMatchObject([
-      true,
-      { delivered: 8, thinned: 2, pending: 0 },
-    ])
   })
 
   it('uploads a run whose live requests the server has refused', async () => {

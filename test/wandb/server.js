@@ -118,6 +118,12 @@ export class FakeRun {
     return this.#enter(exitcode === 0 ? 'finished' : stopped)
   }
 
+  /** @param {number} step The last `_step` that stays. */
+  rewind(step) {
+    this.lines[FILES.history] = this.lines[FILES.history].filter((line) => parseLine(line)['_step'] <= step)
+    return this.bucket
+  }
+
   /** @param {string} state */
   #enter(state) {
     if (this.states.at(-1) !== state) this.states.push(state)
@@ -262,6 +268,10 @@ export class FakeWandb {
       case 'NotifyScriptableRunAlert':
         this.#find(variables.projectName, variables.runName).alerts.push(variables)
         return { notifyScriptableRunAlert: { success: true } }
+      case 'RewindRun':
+        return {
+          rewindRun: { rewoundRun: this.#find(project, variables.runName).rewind(variables.metricValue) },
+        }
       case 'CreateRunFiles': {
         const urlOf = (file) =>
           `${this.url}/upload/${[ENTITY, project, run, file].map(encodeURIComponent).join('/')}`

@@ -38,6 +38,8 @@ export const WANDB_REQUEST_CHARS = 4 * MiB
 export const WANDB_ANSWER_BYTES_MAX = 16 * MiB
 /** Values that wait for their line, at about 150 bytes each. Beyond it, the oldest steps are sent early. */
 export const WANDB_HELD_VALUES_MAX = 100_000
+/** A server that works otherwise, but fails so many rewinds in a row, is taken to lack the feature. */
+export const WANDB_REWIND_ATTEMPTS = 3
 /** The latest values of each declared x axis that are kept for lines that come out of order. */
 export const WANDB_AXIS_VALUES_MAX = 1000
 /** Upload addresses that are requested at once. They expire, so not those of all files. */

@@ -41,7 +41,7 @@ export class History {
   readonly newest: Map<string, Newest>
   readonly #facts: HistoryFacts
   readonly #held: Map<number, Step>
-  /** Of automatic metrics that are ahead. A position of format 1 may bring others. */
+  /** Of automatic metrics that are ahead. A position of format 1 may bring others, which keep their axis. */
   readonly #sides: Map<string, SideSeries>
   readonly #sync: StepSync
   /** Values in `#held` and `#sides`. */
@@ -116,6 +116,11 @@ export class History {
     return lines
   }
 
+  /** The server has lines up to this `_step` that are not among those made here. */
+  continueAfter(step: number): void {
+    this.#facts.last = Math.max(this.#facts.last, step)
+  }
+
   /** The server cuts by `_step`, so it must have nothing but abandoned values after the rewind's step. */
   needsRewind({ step, time }: Rewind): boolean {
     const { isReordered, last, linedAt, rewoundAt } = this.#facts
@@ -142,8 +147,7 @@ export class History {
     const waiting = [...this.#held.values()].flatMap(({ values }) => [...values.values()])
     for (const [name, { queue }] of this.#sides) {
       if (this.#isAhead(name)) continue
-      for (const value of queue) waiting.push(value)
-      this.#sides.delete(name)
+      for (const value of queue.splice(0)) waiting.push(value)
     }
     for (const { points } of waiting) facts.carried += points
     this.#size -= waiting.length
@@ -170,11 +174,7 @@ export class History {
     const { size } = held.values
     for (const [name, value] of record.values) {
       if (this.#isAhead(name)) this.#enqueue(name, record.step, value)
-      else {
-        addValue(held, name, value)
-        // A side series of format 1 is not continued, but sent again as an ordinary one.
-        facts.isReordered ||= this.#sides.has(name)
-      }
+      else addValue(held, name, value)
     }
     this.#size += held.values.size - size
     if (held.values.size > 0) this.#held.set(record.step, held)
@@ -281,6 +281,7 @@ export class History {
     let points = facts.carried + this.#show(held, line)
     facts.carried = 0
     for (const [name, { axis, queue }] of this.#sides) {
+      if (line.has(name)) line.set(axis, `${held.step}`)
       const value = line.has(name) ? undefined : queue.shift()
       if (value === undefined) continue
       line.set(name, value.json).set(axis, `${value.step}`)

@@ -13,6 +13,8 @@ export interface Release extends Frontier {
   isWandbScript?: boolean
   /** Of the script's `resume_from`. */
   rewind?: Rewind | undefined
+  /** Absent in the files of positions of format 1. */
+  written?: number
 }
 
 function rewindOf({ dropIn, rewinds = [], roles = [] }: RunStatus): Rewind | undefined {
@@ -27,6 +29,6 @@ function rewindOf({ dropIn, rewinds = [], roles = [] }: RunStatus): Rewind | und
  * @param written Grows with the file's history, so that late values are sent while the frontier stands still.
  */
 export function releaseText(frontier: Frontier, status: RunStatus, written: number): string {
-  const release: Release = { ...frontier, isWandbScript: status.dropIn?.name === 'wandb' }
-  return JSON.stringify({ ...release, rewind: rewindOf(status), written })
+  const isWandbScript = status.dropIn?.name === 'wandb'
+  return JSON.stringify({ ...frontier, isWandbScript, rewind: rewindOf(status), written } satisfies Release)
 }

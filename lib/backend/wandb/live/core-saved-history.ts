@@ -68,14 +68,14 @@ export function fromFormat1(old: HistoryOfFormat1): SavedHistory {
   const isSide = (name: string): boolean => isAhead && isAutomatic(name)
   const [sync, known] = [new StepSync(), new Map(newest)]
   for (const [name, axis] of old.axes) sync.define(name, axis, known.get(axis))
-  const isSplit = old.sides.some(([name, { series }]) => series !== name && !isSide(name))
+  const split = old.sides.filter(([name, { series }]) => series !== name && !isSide(name))
   return {
     ...emptyHistory(last),
     ...sync.save(),
-    isReordered: isSplit || late.points + skipped.points > 0,
+    isReordered: split.length > 0 || late.points + skipped.points > 0,
     lacksAxis: last >= 0,
     isAhead,
-    carried: late.points,
+    carried: split.flatMap(([, { queue }]) => queue).reduce((sum, { points }) => sum + points, late.points),
     downsampled,
     newest,
     held: old.held.map(([step, all]) => {
@@ -83,9 +83,8 @@ export function fromFormat1(old: HistoryOfFormat1): SavedHistory {
       const values = all.filter(([name]) => !TIMES.includes(name))
       return { step, times: [timeOf('_timestamp'), timeOf('_runtime')], values }
     }),
-    sides: old.sides.map(([name, { axis, queue }]) => [
-      name,
-      { axis: isSide(name) ? ownAxisOf(name) : axis, queue },
-    ]),
+    sides: old.sides
+      .filter((side) => !split.includes(side))
+      .map(([name, { axis, queue }]) => [name, { axis: isSide(name) ? ownAxisOf(name) : axis, queue }]),
   }
 }

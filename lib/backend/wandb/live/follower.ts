@@ -94,7 +94,15 @@ export class Follower {
 
   get warning(): string {
     const { count = 0, message = '' } = this.#sender?.refusedAlerts ?? {}
-    return count === 0 ? '' : `W&B refused ${plural(count, 'alert')}: ${message}`
+    const refusal = this.#sender?.rewinder.refusal ?? ''
+    return [
+      count === 0 ? '' : `W&B refused ${plural(count, 'alert')}: ${message}`,
+      refusal === ''
+        ? ''
+        : `W&B refused to rewind the run (${refusal}), so it keeps the abandoned values too`,
+    ]
+      .filter(Boolean)
+      .join('; ')
   }
 
   get notice(): string {

@@ -18,6 +18,8 @@ export interface Position {
   /** The number of the next line that the file gives, and how many the server had without this position. */
   offsets: LineCounts
   found: LineCounts
+  /** The `_step` of the last of the found history lines. */
+  foundStep: number
   /** The records from `at` up to the next closing summary were given to `wandb sync`. */
   isUploaded: boolean
   /** Requests that the server has not confirmed. The first may have been sent. */
@@ -54,6 +56,7 @@ export const firstPosition = (): Position => ({
   history: emptyHistory(),
   offsets: noLines(),
   found: noLines(),
+  foundStep: -1,
   isUploaded: false,
   queue: [],
   mayHaveLines: false,
@@ -73,6 +76,7 @@ export const hasLines = ({ counts }: StoredLines): boolean => Object.values(coun
 export const recoveredPosition = (stored: StoredLines): Position => ({
   ...firstPosition(),
   found: stored.counts,
+  foundStep: stored.lastStep,
   mayHaveLines: hasLines(stored),
 })
 

@@ -21,9 +21,11 @@ import { BackgroundLog, takeOver, versionOf } from './background.ts'
 import { filesOf, fitted, pointsOf, split, STREAMS, type Stream } from './core-chunks.ts'
 import { History, type Line } from './core-history.ts'
 import { objectText, readRecord, type FileRecord } from './core-read.ts'
+import type { Rewind } from './core-release.ts'
 import { alertsAfter, isAsset, metadataFilesOf, variablesOf } from './core-run-info.ts'
 import { StopButton } from './core-service.ts'
 import { writePosition, type Position } from './position.ts'
+import { Rewinder } from './rewinder.ts'
 import { CallError, type RunPath, type UploadTarget, type WandbServer } from './server.ts'
 
 export interface Route {
@@ -53,6 +55,7 @@ export class Sender {
   readonly #route: Route
   readonly #dir: string
   readonly stopButton: StopButton
+  readonly rewinder: Rewinder
   /** When the server last confirmed a `file_stream` request (monotonic ms). */
   sentAt = -Infinity
   /** The alerts that the server has refused in this process. */
@@ -68,6 +71,7 @@ export class Sender {
     this.#dir = route.place['dir'] ?? ''
     this.position = position
     this.history = new History(position.history)
+    this.rewinder = new Rewinder(route.server)
     this.stopButton = new StopButton(position.path === null && !position.mayHaveLines)
   }
 
@@ -127,8 +131,15 @@ export class Sender {
     const { position } = this
     const { file, place } = this.#route
     const lines: Record<Stream, Line[]> = { history: [], events: [], console: [] }
-    for (const { data, end } of await file.read(position.at, WANDB_READ_BYTES)) {
+    const { at } = position
+    for (const { data, end } of await file.read(at, WANDB_READ_BYTES)) {
       const record = readRecord(data, Number(place['at']))
+      const rewind = record.is === 'frontier' ? record.frontier.rewind : undefined
+      if (rewind !== undefined && this.history.needsRewind(rewind)) {
+        // The lines before it are sent first.
+        if (position.at !== at) break
+        await this.#rewind(rewind)
+      }
       if (end <= position.repeatsTo) for (const line of this.history.repeat(record)) lines.history.push(line)
       else if ('lines' in record) for (const text of record.lines) lines[record.is].push({ text, points: 0 })
       else for (const line of this.#take(record)) lines.history.push(line)
@@ -148,11 +159,34 @@ export class Sender {
     position.queue = fitted(parts.filter((part) => part.lines.length > 0))
   }
 
+  /** After a crash, the request is repeated before any further line, and so changes nothing. */
+  async #rewind(rewind: Rewind): Promise<void> {
+    const { position } = this
+    await this.save()
+    const left = await this.rewinder.rewind(this.#path, rewind.step, position.offsets.history)
+    this.history.rewound(rewind, left !== null)
+    if (left !== null) {
+      position.offsets.history = position.found.history = left
+      // The server may derive the summary and the state of a rewound run anew.
+      position.summary = ''
+      position.ended = null
+    }
+    this.#isSaved = false
+    await this.save()
+  }
+
   /** Returns the history lines that the record completes. */
   #take(record: FileRecord): Line[] {
     const { position, history } = this
     if (record.is === 'history') return history.take(record.items, position.isUploaded)
-    if (record.is === 'frontier') return history.release(record.frontier)
+    if (record.is === 'frontier') {
+      // A release before format 2 made other lines of these records, so the found ones cannot stand for ours.
+      if (record.frontier.written === undefined && position.offsets.history < position.found.history) {
+        position.offsets.history = position.found.history
+        history.continueAfter(position.foundStep)
+      }
+      return history.release(record.frontier)
+    }
     if (record.is === 'axis') history.define(record.name, record.axis)
     if (record.is === 'closing') position.isUploaded = false
     if (record.is === 'file') {

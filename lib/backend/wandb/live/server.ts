@@ -92,6 +92,11 @@ const CREATE_FILES = `mutation CreateRunFiles ($entity: String!, $project: Strin
   createRunFiles(input: {entityName: $entity, projectName: $project, runName: $run, files: $files}) {
     uploadHeaders files { name uploadUrl } } }`
 
+const REWIND = `mutation RewindRun ($runName: String!, $entity: String, $project: String, $metricName: String!,
+  $metricValue: Float!) {
+  rewindRun(input: {runName: $runName, entityName: $entity, projectName: $project, metricName: $metricName,
+    metricValue: $metricValue}) { rewoundRun { historyLineCount } } }`
+
 const ALERT = `mutation NotifyScriptableRunAlert ($entityName: String!, $projectName: String!,
   $runName: String!, $title: String!, $text: String!, $severity: AlertSeverity = INFO,
   $waitDuration: Duration) {
@@ -161,6 +166,15 @@ export class WandbServer {
     if (typeof history !== 'number') throw unexpected('RunResumeStatus')
     const counts = { history, events: Number(eventsLineCount ?? 0), console: Number(logLineCount ?? 0) }
     return { counts, lastStep: lastStepOf(run, history) }
+  }
+
+  /** Deletes the history after this `_step`. Returns how many lines are left. */
+  async rewind({ entity, project, run }: RunPath, step: number): Promise<number> {
+    const variables = { runName: run, entity, project, metricName: '_step', metricValue: step }
+    const data = await this.#graphql('RewindRun', REWIND, variables)
+    const count = objectOf(objectOf(data['rewindRun'])['rewoundRun'])['historyLineCount']
+    if (typeof count !== 'number') throw unexpected('RewindRun')
+    return count
   }
 
   /** For a run that the server once had. */

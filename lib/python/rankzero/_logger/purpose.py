@@ -20,6 +20,8 @@ class Purpose(NamedTuple):
     """A rank may open the run only with its first value, so the ranks may do so at different steps."""
     choices: Optional[Mapping[str, Any]] = None
     """See `TrackerChoices` in lib/record/destination.ts."""
+    drop_in: Optional[Mapping[str, Any]] = None
+    """See `dropIn` of the `open` record in lib/record/index.ts."""
 
     @property
     def is_integration(self) -> bool:
@@ -45,8 +47,9 @@ def opening_for(
     alias: Optional[str] = None,
     is_lazy: bool = False,
     choices: Optional[Mapping[str, Any]] = None,
+    drop_in: Optional[Mapping[str, Any]] = None,
 ) -> Iterator[None]:
-    before, _thread.purpose = _thread.purpose, Purpose(kind, state, config, alias, is_lazy, choices)
+    before, _thread.purpose = _thread.purpose, Purpose(kind, state, config, alias, is_lazy, choices, drop_in)
     try:
         yield
     finally:

@@ -455,6 +455,8 @@ def _begin(who: Who, place: select_run.Where, options: Mapping[str, Any]) -> Run
         request["alias"] = why.alias
     if why.choices:
         request["choices"] = why.choices
+    if why.drop_in:
+        request["dropIn"] = why.drop_in
     if isinstance(parent, RankzeroError) and not found.resumed:
         raise parent
     if fork is not None:

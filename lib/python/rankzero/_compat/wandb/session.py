@@ -128,7 +128,8 @@ class Session:
                 described["project"] = stored_project(resumed_id)
             if sweeps.trial is None:
                 alias = target.options.get("key") or options.get("generated_id")
-                with opening_for("id" if target.id else "drop-in", alias=alias, choices=choices_of(options)):
+                kind, drop_in = "id" if target.id else "drop-in", _drop_in(target.rewind_to)
+                with opening_for(kind, alias=alias, choices=choices_of(options), drop_in=drop_in):
                     run = _start({**described, **own, **target.options}, is_mirror)
                 warn_if_ignored(run, "wandb", choices_of(options))
             else:
@@ -301,6 +302,11 @@ def _described(options: Mapping[str, Any]) -> Dict[str, Any]:
     return {**described, "tags": [tags] if isinstance(tags, str) else [tag for tag in tags if tag]}
 
 
+def _drop_in(rewind_to: Optional[int] = None) -> Dict[str, Any]:
+    """What the W&B backend needs to give this script the history that wandb would."""
+    return {"name": "wandb"} if rewind_to is None else {"name": "wandb", "resumeFrom": rewind_to}
+
+
 def _is_beside() -> bool:
     return any(each._pid == os.getpid() for each in active) and start.current() is not None
 
@@ -311,7 +317,7 @@ def _start_in_trial(trial: Trial, options: Dict[str, Any], given: Mapping[str, A
     if turn.resumes:
         found = by_id(turn.resumes, "allow", os.environ)
         try:
-            with opening_for("id"):
+            with opening_for("id", drop_in=_drop_in()):
                 return _start({**options, **found}, False), turn
         except Error as error:
             say_once("wandb", "init()", "the trial continues in a new run: %s" % error)
@@ -322,7 +328,7 @@ def _start_in_trial(trial: Trial, options: Dict[str, Any], given: Mapping[str, A
         # Only what the script has passed tells a fold from a helper of the open run.
         options = {**options, "config": given.get("config")}
     alias = trial.run_id if turn.opens else given.get("generated_id")
-    with opening_for("side", alias=alias, choices=choices_of(given)):
+    with opening_for("side", alias=alias, choices=choices_of(given), drop_in=_drop_in()):
         run = _start(options, False)
     if options["config"] is not config:
         run.config.update(config)
