@@ -26,7 +26,7 @@ import { alertsAfter, isAsset, metadataFilesOf, variablesOf } from './core-run-i
 import { StopButton } from './core-service.ts'
 import { writePosition, type Position } from './position.ts'
 import { Rewinder } from './rewinder.ts'
-import { CallError, type RunPath, type UploadTarget, type WandbServer } from './server.ts'
+import { CallError, DeletedError, type RunPath, type UploadTarget, type WandbServer } from './server.ts'
 
 export interface Route {
   place: BackendPlace
@@ -106,7 +106,8 @@ export class Sender {
       // The same request would create a run again whose project was deleted.
       if (position.path !== null && monotonicMs() - this.sentAt > WANDB_SEND_MS) await server.mustExist(path)
       position.path = await server.upsert(path, Object.fromEntries(variables)).catch((error: unknown) => {
-        throw position.path === null ? creationError(error, path.entity) : error
+        const isCreation = position.path === null && !(error instanceof DeletedError)
+        throw isCreation ? creationError(error, path.entity) : error
       })
       for (const [name, value] of variables) position.told[name] = JSON.stringify(value)
       this.#isSaved = false
