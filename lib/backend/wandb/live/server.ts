@@ -92,8 +92,8 @@ const CREATE_FILES = `mutation CreateRunFiles ($entity: String!, $project: Strin
   createRunFiles(input: {entityName: $entity, projectName: $project, runName: $run, files: $files}) {
     uploadHeaders files { name uploadUrl } } }`
 
-const REWIND = `mutation RewindRun ($runName: String!, $entity: String, $project: String, $metricName: String!,
-  $metricValue: Float!) {
+const REWIND = `mutation RewindRun ($runName: String!, $entity: String, $project: String,
+  $metricName: String!, $metricValue: Float!) {
   rewindRun(input: {runName: $runName, entityName: $entity, projectName: $project, metricName: $metricName,
     metricValue: $metricValue}) { rewoundRun { historyLineCount } } }`
 

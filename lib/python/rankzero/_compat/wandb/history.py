@@ -118,7 +118,7 @@ class History:
         return flat
 
     def _warn_if_renamed(self, name: str, former: str) -> None:
-        """A flat key can have that name too, and ranks on other nodes may not see it, so it is not adopted."""
+        """The name is not adopted: a flat key can have it too, and other nodes may not see it."""
         restored = self._summary.restored
         if former in restored and name not in restored:
             what = "the resumed run has '%s', but the nested key is now stored as '%s'" % (former, name)
