@@ -34,7 +34,7 @@ it("obeys the script's workspace and switches, and lets sync correct a refused w
   const view = await server.desk.experiment(key)
   expect(view).toMatchObject({ workspace: 'team', state: 'ended' })
   expect(JSON.stringify(view)).not.toContain(path)
-  expect(Object.keys(await server.desk.series(key))).toEqual(['loss'])
+  expect(Object.keys(await server.desk.series(key)).sort()).toEqual(['loss', 'process duration'])
 
   const refused = await job(['--key', 'baseline', '--exit-timeout', '3'], 'typo')
   expect(refused.stderr).toContain("workspace 'typo'")
