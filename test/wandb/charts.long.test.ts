@@ -81,7 +81,9 @@ it.each(Object.keys(ORDINARY))('has the same charts in both modes: %s', async (n
   expect(withoutTimes(server.run.history)).toEqual(withoutTimes(atEnd.fileHistory()))
   expect(whileRunning).toBeGreaterThanOrEqual(5)
   expect(server.run.axes['loss']).toBe(name.includes('custom axis') ? 'epoch' : undefined)
-  expect(live.backend).toEqual({ name: 'wandb', state: 'ended', pending: 0, link: expect.any(String) })
+  const { calls, assets, ...backend } = live.backend
+  expect(backend).toEqual({ name: 'wandb', state: 'ended', pending: 0, link: expect.any(String) })
+  expect([calls?.failed, assets?.pending]).toEqual([0, 0])
 })
 
 describe('a step is sent', () => {
