@@ -77,6 +77,7 @@ class WandbChoicesTest(DropInTest):
         for content, options, variables, expected in [
             (b"\xff\nproject", {}, {}, ("user", None)),
             (both, {}, {}, ("file", "file")),
+            (b"\xef\xbb\xbf" + both.replace(b"\n", b"\r\n"), {}, {}, ("file", "file")),
             (both, {}, {"RANKZERO_RUN": "named"}, ("file", None)),
             (both, {}, env, ("env", "env")),
             (both, held, env, ("held", "held")),

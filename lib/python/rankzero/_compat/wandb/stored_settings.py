@@ -57,5 +57,5 @@ def _option_in(path: str, name: str) -> str:
 
     parser = configparser.RawConfigParser()
     with suppress(configparser.Error, ValueError):
-        parser.read(path, encoding="utf-8")
+        parser.read(path, encoding="utf-8-sig")
     return parser.get("default", name, fallback="")
