@@ -133,8 +133,9 @@ export class Drain {
     const state = core.stateOf(feed.instance)
     if (state === 'new' || state === 'greeted')
       return isChild(feed) && now - feed.progressAt < CHILD_WELCOME_MS ? feed.origin.startedAt : null
+    if (state !== 'open') return null
     let time: number | null = null
-    if (state === 'open') this.attempt(feed, () => (time = feed.markedAt(core.cursor(feed.instance), now), true))
+    this.attempt(feed, () => (time = feed.markedAt(core.cursor(feed.instance), now), true))
     return time
   }
 

@@ -391,8 +391,8 @@ const entrySender = (
     backend, name: backend, isOfRows: true, writer,
     // Points as the books have them: of workers.
     about: ({ n, time, origin, ...entry }) => ({
-      n, at: time, points: entry.is === 'batch' && origin.role === 'worker' ? entry.points : 0, isSkipped: false,
-      figures: null,
+      n, at: time, points: entry.is === 'batch' && origin.role === 'worker' ? entry.points : 0,
+      isSkipped: false, figures: null,
     }),
     read: (from) => readEntries(options.ledger, from, writer.can.parts),
   }, options) as BackendSender<unknown>

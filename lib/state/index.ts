@@ -228,12 +228,13 @@ export class State {
     }
     // Trackers must not get the steps after a rewind before the rewind itself.
     if (this.timeline.awaitsCut) return verdicts
-    const seals = sealsDue({ members, launches, metrics, repeats: this.repeats, options, openBytes, now, woke })
+    const { repeats } = this
+    const seals = sealsDue({ members, launches, metrics, repeats, options, openBytes, now, woke })
     const { amended, amendedAt } = this.merge
     const due = amended >= AMEND_ROWS_MAX || now - Math.max(amendedAt, woke) >= AMEND_AFTER_MS
     if (seals.length > 0 && this.passesRewind()) return [...verdicts, ...this.amends(now), ...seals]
-    const repeats = options.ascends === true ? repeatsDue(metrics, now, false) : []
-    return [...verdicts, ...seals, ...due ? this.amends(now) : [], ...repeats]
+    const again = options.ascends === true ? repeatsDue(metrics, now, false) : []
+    return [...verdicts, ...seals, ...due ? this.amends(now) : [], ...again]
   }
 
   /**

@@ -16,7 +16,8 @@ const bytesOf = (line: string): Uint8Array => new TextEncoder().encode(line)
 
 /** A row is its number; every fifth amends an earlier one. */
 export const partOf = (n: number): Part => ({
-  n, data: bytesOf(`${n},`), values: 1, points: 1 + n % 3, isSkipped: n % 5 === 0, at: 1000 * n, figures: null,
+  n, data: bytesOf(`${n},`), values: 1, points: 1 + n % 3, isSkipped: n % 5 === 0, at: 1000 * n,
+  figures: null,
 })
 /** … whose ranks differ: that is two values more, after its own. */
 export function wholeOf(n: number): Part {

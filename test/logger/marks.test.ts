@@ -8,7 +8,7 @@ import { Kind } from '../../lib/record/index.ts'
 import { scratch } from '../journal/helpers.ts'
 import { FakeJournal } from './fake-journal.ts'
 
-const KEEPER = { look(_now: number) {}, canDeliver: false } as AgentKeeper
+const KEEPER = { look: () => {}, canDeliver: false } as unknown as AgentKeeper
 const [a, b] = [{ a: 1 }, { b: 1 }]
 const BYTES = Buffer.from('x')
 

@@ -108,7 +108,8 @@ export const readRowsFor = (ledger: Ledger, from: number, can?: Capabilities): G
 
 /** Separates later passes, which have their values, from amendments, which are read from the ledger. */
 function* stretchesOf(groups: readonly Deferred[], passes: boolean): Iterable<Deferred[]> {
-  const isPass = (i: number): boolean => passes && groups[i]?.amends === true && groups[i].passes !== undefined
+  const isPass = (i: number): boolean =>
+    passes && groups[i]?.amends === true && groups[i].passes !== undefined
   for (let [start, end] = [0, 1]; start < groups.length; end++) {
     if (end < groups.length && isPass(end) === isPass(start)) continue
     yield groups.slice(start, end)

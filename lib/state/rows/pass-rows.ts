@@ -194,8 +194,10 @@ export class PassRows {
       if (series === undefined) return undefined
       // A row that a rewind has only kept has no new call, so its label is not known.
       const isLabelled = [...series.latest.values()].some(({ label }) => label !== undefined)
-      const { epoch = null, label } = this.amending?.get(metric)?.get(step)
-        ?? { epoch: null, label: isLabelled ? { isLocal: true as const } : undefined }
+      const { epoch, label } = this.amending?.get(metric)?.get(step) ?? {
+        epoch: null,
+        label: isLabelled ? { isLocal: true as const } : undefined,
+      }
       return { epoch, label, at: Math.max(at, series.last.at + 1) }
     })
   }
@@ -351,7 +353,8 @@ const byPosition = (a: Position, b: Position): number =>
 
 const keyOf = ({ pass, repeat }: Position): number | string => (repeat ? `${pass} ${repeat}` : pass)
 
-const isSent = ({ sealed, held }: Family, step: number): boolean => sealed.has(step) && held?.has(step) !== true
+const isSent = ({ sealed, held }: Family, step: number): boolean =>
+  sealed.has(step) && held?.has(step) !== true
 
 /** For a step whose ordinary row has closed. */
 function isUnsent({ sent, lastRepeat }: Series, logged: PassValue): boolean {
@@ -361,9 +364,7 @@ function isUnsent({ sent, lastRepeat }: Series, logged: PassValue): boolean {
 }
 
 const laterOf = ({ family }: Metric, { open }: Series): OpenPass[] =>
-  [...open]
-    .flatMap(([step, passes]) => (isSent(family, step) ? [...passes.values()] : []))
-    .sort(byPosition)
+  [...open].flatMap(([step, passes]) => (isSent(family, step) ? [...passes.values()] : [])).sort(byPosition)
 
 /** Of each rank, the value of its newest attempt, unless that is superseded. */
 function countedOf({ family }: Metric, { step, values }: OpenPass): PassValue[] {

@@ -2,6 +2,7 @@
 import { open } from 'node:fs/promises'
 import { monotonicMs, wallMs } from '../../../base/clock.ts'
 import { messageOf } from '../../../base/errors.ts'
+import { greatest } from '../../../base/extremes.ts'
 import { isAnswer, quotaPauseOf, type Answer, type Failure } from '../../../http/core-answer.ts'
 import type { HttpClient } from '../../../http/index.ts'
 import { SentBytes } from '../../../http/sent-bytes.ts'
@@ -186,7 +187,7 @@ export class WandbServer {
   async stream(path: RunPath, body: object): Promise<Json> {
     const { entity, project, run } = path
     const url = `/files/${[entity, project, run].map(encodeURIComponent).join('/')}/file_stream`
-    const patienceMs = Math.max(...WANDB_STREAM_PATIENCE_MS.slice(0, this.#timeouts.all + 1))
+    const patienceMs = greatest(WANDB_STREAM_PATIENCE_MS.slice(0, this.#timeouts.all + 1))
     const begun = monotonicMs()
     try {
       const answer = await this.#post(url, 'file_stream', body, patienceMs)
