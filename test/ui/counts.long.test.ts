@@ -95,8 +95,8 @@ it('tells of each step by keyboard, and of that below the cursor of another char
   expect(await chart.locator('h3').getAttribute('aria-live')).toBe('polite')
   await page.keyboard.press('Home')
   await expect.poll(() => stepOf(chart)).toBe(0)
-  await page.keyboard.press('ArrowRight')
-  await expect.poll(() => stepOf(chart)).toBeGreaterThan(0)
+  // The run goes on, so the second column can merge into the first just after the key was pressed.
+  await expect.poll(() => page.keyboard.press('ArrowRight').then(() => stepOf(chart))).toBeGreaterThan(0)
   const box = (await viewer.chart('loss').locator('canvas').boundingBox())!
   await page.mouse.move(box.x + box.width / 2, box.y + box.height / 2)
   const from = Number(await viewer.chart('loss').locator('.tooltip [data-run]').getAttribute('data-first'))
