@@ -114,7 +114,7 @@ it('a long series is written to TensorBoard again only at the end, unless much o
   expect(job.finish().board()).toEqual(job.local())
 })
 
-/** Slow ranks, batch and epoch counters, kills, resumes, rewinds and restarts of the aggregator. */
+/** Slow ranks, batch and epoch counters, declared axes, kills, resumes, rewinds and restarts of the aggregator. */
 function play(seed: number): TrackedJob {
   const random = randomOf(seed)
   const below = (limit: number): number => Math.floor(random() * limit)
@@ -123,6 +123,8 @@ function play(seed: number): TrackedJob {
   for (let launches = 1 + below(3); launches > 0; launches--) {
     const ranks = job.launch(1 + below(3))
     if (seed % 3 === 0) for (const rank of ranks) rank.say(Kind.facts, { keepsRepeats: true })
+    const hasAxis = seed % 3 === 1
+    if (hasAxis) for (const rank of ranks) rank.say(Kind.define, { metric: 'loss', stepMetric: 'tokens' })
     const goBack = (isDeclared: boolean): void => {
       step = Math.max(0, step - below(6))
       for (const rank of isDeclared ? ranks : []) rank.resume(step)
@@ -136,7 +138,8 @@ function play(seed: number): TrackedJob {
       ]
       for (const [name, at] of calls.slice(0, step % 3 === 2 ? 2 : 1)) {
         for (const rank of ranks.slice(0, isKilled ? 1 : undefined)) {
-          rank.train(at, at, () => ({ [name]: 1000 - ++value }))
+          const axis = hasAxis && name === 'loss' && { tokens: 7 * at + 3 }
+          rank.train(at, at, () => ({ [name]: 1000 - ++value, ...axis }))
           job.wait([0, 0, 0, 1, 12, 40][below(6)]!)
         }
       }
@@ -161,7 +164,9 @@ it.for(Array.from({ length: sized({ quick: 6, long: 100, full: 1000 }) }, (_, se
     expect(audit(job.desk.ledger)).toMatchObject({ balanced: true })
     for (const can of [KEEPS_ALL, ASCENDS]) {
       const texts = (from: number): string[] =>
-        job.sent(can, from).map(({ n, at, row, replacement }) => JSON.stringify([n, at, row, replacement]))
+        job
+          .sent(can, from)
+          .map(({ n, at, row, replacement, x }) => JSON.stringify([n, at, row, replacement, x]))
       const later = texts(2 + (seed % 20))
       expect(texts(1).slice(texts(1).length - later.length)).toEqual(later)
     }

@@ -1,5 +1,5 @@
 /** A job on an aggregator without sockets, and what trackers end up with. */
-import { takesRow, type SeriesRow } from '../../lib/backend/core-series.ts'
+import { onIntegerSteps, seriesName, takesRow, type SeriesRow } from '../../lib/backend/core-series.ts'
 import type { Capabilities } from '../../lib/backend/port.ts'
 import { rowRecord } from '../../lib/backend/tensorboard/core-events.ts'
 import { Holds } from '../../lib/delivery/core-holds.ts'
@@ -11,7 +11,7 @@ const ANY = { rowsMax: 1, bytesMax: 1, ageMs: 0, amends: true }
 export const KEEPS_ALL: Capabilities = { ...ANY, passes: true }
 export const ASCENDS: Capabilities = { ...ANY, ascends: true }
 
-/** By metric and step. */
+/** By metric, and by step or the value of its declared axis. */
 export type Curves = Record<string, Record<number, unknown>>
 
 export class TrackedJob {
@@ -63,7 +63,8 @@ export class TrackedJob {
 
   local(): Curves {
     const curves: Curves = {}
-    for (const { metric, step, value } of rows(this.desk.ledger)) (curves[metric] ??= {})[step] = value
+    for (const row of rows(this.desk.ledger, { x: true }))
+      (curves[row.metric] ??= {})[Number('x' in row ? row.x : NaN)] = row.value
     return curves
   }
 
@@ -71,15 +72,16 @@ export class TrackedJob {
   newest(): Curves {
     const curves: Curves = {}
     const inOrder = this.sent().sort((a, b) => a.at - b.at || Number(a.row.value) - Number(b.row.value))
-    for (const { row } of inOrder) (curves[row.metric] ??= {})[row.step] = row.value
+    for (const one of inOrder.map(onIntegerSteps))
+      (curves[seriesName(one)] ??= {})[one.row.step] = one.row.value
     return curves
   }
 
   /** As TensorBoard's default loader reads: a step discards the later ones. */
   board(): Curves {
     const curves: Curves = {}
-    for (const one of this.sent(ASCENDS)) {
-      const { metric, step, value } = one.row
+    for (const one of this.sent(ASCENDS).map(onIntegerSteps)) {
+      const [metric, { step, value }] = [seriesName(one), one.row]
       if (rowRecord(one, [[metric, 0]]).length === 0) continue
       const kept = Object.entries(curves[metric] ?? {}).filter(([earlier]) => Number(earlier) < step)
       curves[metric] = { ...Object.fromEntries(kept), [step]: value }

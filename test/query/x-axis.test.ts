@@ -92,7 +92,7 @@ describe('tables', () => {
     const second = new Trainer(0, 1, 5000).resume(1).train(2, 2, () => ({ loss: 2, epoch: 20 }))
     const resumed = ledgerOf([first], [second])
     expect(xs(rows(resumed, { metric: 'loss', x: true })).map(([, x]) => x)).toEqual([0, 1, 20])
-    expect(seriesOf(resumed)['loss/by_step']).toEqual([[2, 2]])
+    expect(seriesOf(resumed)['loss']?.at(-1)).toEqual([20, 2])
   })
 })
 
@@ -195,6 +195,17 @@ describe('trackers with integer steps', () => {
     const series = seriesOf(ledger)
     delete series['x']
     expect(series).toEqual(expected)
+  })
+
+  it.each([
+    ['rises', [4, 5, 6], 'v', 6],
+    ['repeats', [4, 5, 5], 'v/by_step', 2],
+    ['has fallen', [5, 4, 5], 'v/by_step', 2],
+  ])('get a corrected row where its first value went, if x %s', (_, axis, name, at) => {
+    const first = declaring({ v: 'x' }).train(0, 2, (step) => ({ v: step, x: axis[step]! }))
+    const second = new Trainer(0, 1, 5000).train(2, 2, () => ({ v: 9 }))
+    const points = seriesOf(ledgerOf([first], [second]))[name] ?? []
+    expect(points.slice(-2).join(' ')).toBe(`${at},2 ${at},9`)
   })
 
   it.each(['axis', 'v'])('find the x of old rows when %s is logged first and closes first', (first) => {

@@ -17,6 +17,8 @@ export interface Place {
   replacement?: Replacement | undefined
   /** Present if the first row had a whole x, so that trackers with integer steps get the series by x. */
   axis?: { name: string; top: number; x: number | null }
+  /** A row had a lower x than one at an earlier step. */
+  hasAxisFallen?: true
 }
 
 /** By `Metric.id`. */
@@ -62,6 +64,12 @@ export class Places {
     return this.cursor.places.get(metric.id)!
   }
 
+  /** The axis by which the metric's series is sent, unless it has ever fallen. */
+  risingAxisOf(metric: Metric): Metric | undefined {
+    const { axis, hasAxisFallen } = this.cursor.places.get(metric.id) ?? {}
+    return axis === undefined || hasAxisFallen ? undefined : this.#metrics.get(axis.name, metric.role)
+  }
+
   #followAxes({ metrics, step, amends, isRewind, kind }: Group, merge: Merge): void {
     if (isRewind === true) for (const metric of metrics) this.#axes.forgetAfter(metric, step)
     if (amends) return
@@ -76,6 +84,7 @@ export class Places {
       if (axis === undefined) continue
       const x = this.#axes.at(axis, step, merge)
       const fits = Number.isSafeInteger(x) && x > (place.axis?.top ?? -1)
+      if (!place.isBehind && x < (place.axis?.top ?? x)) place.hasAxisFallen = true
       if (fits) place.axis = { name: axis.name, top: x, x }
       else if (place.axis !== undefined) place.axis.x = null
     }

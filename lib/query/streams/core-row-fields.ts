@@ -43,6 +43,8 @@ interface Context {
   passes: boolean
   /** If the row replaces a rewound one. */
   replacement: Replacement | undefined
+  /** If its series is sent by a declared axis: as in `SeriesRow`. */
+  x: number | null
 }
 
 /** Completes a row that was read as an amendment. `index`: of its metric in the group. */
@@ -63,7 +65,7 @@ export function deferredRow(read: SeriesRow, group: Deferred, index: number, con
     ...read,
     ...(isRepeat && { isRepeat }),
     ...(replacement && { replacement }),
-    ...(axis && { x: null }),
+    ...(axis && { x: context.x }),
     ...(label && { epoch: label.epoch, label: label.label, at: label.at }),
   }
 }

@@ -14,20 +14,18 @@ import { EXPORT_BYTES_MAX } from '../limits.ts'
 import { expectedOf } from '../../state/rows/expected.ts'
 import type { State } from '../../state/index.ts'
 import type { Metrics } from '../../state/metrics.ts'
-import type { Family, Metric } from '../../state/model.ts'
-import { newSample, type Sample } from '../../state/rows/reduce.ts'
+import type { Metric } from '../../state/model.ts'
+import type { Sample } from '../../state/rows/reduce.ts'
 import { inParts, type Group, type TakeRows } from '../../state/rows/row-stream.ts'
 import { rowOf } from '../../state/rows/row.ts'
-import type { Row } from '../../state/types.ts'
-import { countedIn, orderOf, sourcesAt, winnersOf, type Order } from '../core-order.ts'
+import { readAmendedX } from './amended-x.ts'
 import { Places, type RowCursor } from './core-places.ts'
 import {
   CLOSED, deferredRow, laterPass, more, passFields, placeFields, unreadRepeats, type Deferred,
 } from './core-row-fields.ts'
+import { finder } from './core-row-finder.ts'
 import { Collector } from '../core-records.ts'
 import { seriesOf } from '../core-series-names.ts'
-import { withMerged } from '../core-repeats.ts'
-import { columnsOf, ranksOf, sampleOf } from '../core-rows.ts'
 import { collect } from '../reading.ts'
 import { restoreWithCursor } from './restore-cursor.ts'
 
@@ -38,8 +36,6 @@ export type Read = SeriesRow | 'busy' | 'idle'
 export interface StreamRewind { metric: string; role: string; series: string; step: number; before: number }
 
 type Fields = (read: SeriesRow, group: Deferred, index: number) => SeriesRow
-
-const AMENDED = { sealed: true, amended: true } as const
 
 /**
  * `wantsLate` is asked at each end of the ledger, with the number of points that came after their rows had
@@ -86,8 +82,9 @@ export function* readRows(
         else if (passes && groups[0]?.amends === true && groups[0].passes !== undefined) {
           for (const group of groups) yield laterPass(group, metrics, places, ranks)
         } else {
-          const fields: Fields = (read, group, i) =>
-            deferredRow(read, group, i, { metrics, places, ranks, passes, replacement: marks?.get(read.n) })
+          const xs = yield* readAmendedX(ledger, state, groups, places)
+          const fields: Fields = (read, group, i) => deferredRow(read, group, i,
+            { metrics, places, ranks, passes, replacement: marks?.get(read.n), x: xs.get(read.n) ?? null })
           yield* readAmended(ledger, state, groups, from, ranks, onRewind, fields)
         }
       }
@@ -157,7 +154,7 @@ function* readAmended(
       const collector = new Collector(wanted, members,
         { from: lowest, bytesMax: EXPORT_BYTES_MAX, only: steps })
       for (const _ of collect(ledger, known, collector)) yield 'busy'
-      const find = finder(collector, state)
+      const find = finder(collector, state.inside())
       for (; at < end && groups[at]!.step < collector.upTo; at++) {
         const { first, step, of, at: time } = groups[at]!
         for (let i = 0; i < wanted.length; i++) {
@@ -172,37 +169,3 @@ function* readAmended(
     }
   }
 }
-
-/** Rows of what was collected, by metric and step. A row that has vanished has its last values. */
-function finder(collector: Collector, state: State): (metric: Metric, step: number) => [Row, Sample] {
-  const { metrics, timeline } = state.inside()
-  const known = new Map<Family, Indexed[]>()
-  const merged = new Map<Metric, Order>()
-  let sample = newSample(64)
-  return (metric, step) => {
-    const { family } = metric
-    if (!known.has(family)) {
-      const all = orderOf(collector.of(family))
-      const choices = new Set([countedIn(all, family, timeline), null])
-      known.set(family, [...choices].map((counted) => indexed(winnersOf(all, counted))))
-    }
-    const found = known.get(family)!.find(({ places }) => places.has(step))
-    let expected = 0
-    if (found === undefined) sample.n = 0
-    else {
-      const { places, ranks } = found
-      if (!merged.has(metric)) merged.set(metric, withMerged(found.order, metric, { metrics }))
-      const order = { ...found.order, records: merged.get(metric)!.records }
-      const row = places.get(step)!
-      sample = sampleOf(sample, order, columnsOf(order.records, metric), ranks, row)
-      expected = expectedOf(family, sourcesAt(order, row).map(({ member }) => member))
-    }
-    return [rowOf(metric, step, sample, metrics.viewOf(metric), { ...AMENDED, expected }), sample]
-  }
-}
-
-interface Indexed { order: Order; places: Map<number, number>; ranks: Float64Array }
-
-const indexed = (order: Order): Indexed => ({
-  order, places: new Map(Array.from(order.steps, (step, row) => [step, row])), ranks: ranksOf(order.records),
-})
