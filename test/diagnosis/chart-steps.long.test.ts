@@ -17,8 +17,8 @@ interface Loop {
   loss?: Place
   /** What the step counts. With `calls` the script passes none, and with `rows` it passes none to wandb. */
   counts?: 'updates' | 'micro' | 'tokens' | 'epochs' | 'calls' | 'rows'
-  /** The loop has two updates, or it logs each update at the top of the next iteration. */
-  layout?: 'alternate' | 'defer'
+  /** The loop has two updates, logs each update at the top of the next iteration, or is in a Trainer. */
+  layout?: 'alternate' | 'defer' | 'trainer'
   first?: number
   accumulation?: number
   /** It logs in the updates whose index has this remainder. */
@@ -135,6 +135,7 @@ const FINDINGS: [Partial<Loop>, stop: string, nan?: string][] = [
   [{ accumulation: 4, first: 14 }, 'step 36'],
   [{ ...MICRO, loss: 'backward' }, 'step 90', 'step 91'],
   [{ ...MICRO, loss: 'end' }, 'step 90', 'step 91'],
+  [{ layout: 'trainer', counts: 'rows', every: 2, phase: 1, evaluation: 'row' }, 'trainer step 23'],
   [{ counts: 'epochs' }, 'optimizer step 22'],
   [{ log: 'never' }, 'optimizer step 22'],
 ]

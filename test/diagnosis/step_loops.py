@@ -8,6 +8,7 @@ import os
 import sys
 import traceback
 from pathlib import Path
+from types import FunctionType, SimpleNamespace
 from typing import Any, Dict, Optional
 from unittest import mock
 
@@ -49,6 +50,7 @@ class Loop:
     def train(self, begin: int, end: int) -> None:
         get, last = self.options.get, self.options.get("accumulation", 1) - 1
         for update in range(begin, end):
+            self.state = SimpleNamespace(global_step=update)
             self.optimizer.param_groups[0]["lr"] = (update + 1) / 1024
             if get("evaluation") == "top" and update % 4 == 0:
                 self.run.log({"val": 1}, step=update)
@@ -70,6 +72,9 @@ class Loop:
                 self.run.log({"val": 1}, step=update + 1)
             if get("evaluation") == "row" and update % 4 == 3:
                 self.logger.log({"val": 1})
+
+    def trainer(self, begin: int, end: int) -> None:
+        FunctionType(Loop.train.__code__, {**globals(), "__name__": "transformers.trainer"})(self, begin, end)
 
     def update(self, update: int) -> None:
         self.optimizer.param_groups[0]["lr"] = (update + 1) / 1024

@@ -39,9 +39,14 @@ class ChartSteps:
         """Call it before the count advances."""
         counters, script = self._counters, self._script()
         update = int(counters[format.STEPS])
+        completed = None if self.trainer is None else self.trainer.completed()
+        # A trainer's charts have its own step as their axis, even if rows advance with every update.
+        is_apart = completed is not None and script is not None and script.counts_rows()
         if script is not None:
             step = script.advance()
-            if step != self._step and step >= 0 and update:
+            if is_apart:
+                self._is_steady = False
+            elif step != self._step and step >= 0 and update:
                 self._follow(update - 1, step, script)
             elif self._is_steady and update - self._update > STEADY_UPDATES + 1:
                 self._is_steady, self._increases = False, 0
@@ -49,13 +54,12 @@ class ChartSteps:
                     self._line, counters[format.CHART_STRIDE] = None, UNKNOWN
                     counters[format.CHART_OFFSET] = UNKNOWN
             self._note_logged(script)
-        completed = None if self.trainer is None else self.trainer.completed()
         if completed is not None and self.trainer is not None:
             # In each step, because the trainer also counts those that a gradient scaler skips.
             counters[format.STEP_OFFSET] = completed - update
             if not self._is_steady:
                 self._publish(update, completed + self.trainer.first, 1, update, True)
-                counters[format.CHART_APART] = script is not None and script.counts_rows()
+                counters[format.CHART_APART] = is_apart
         if self._unsent:
             self._send_history()
             if update >= self._send_until:
