@@ -121,7 +121,7 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
   const nodes = state.nodes()
   const outcome = outcomeOf(state)
   const { stopped, requestedStop, settled } = outcome
-  const failed = failuresOf(state, outcome)
+  const failed = failuresOf(state, outcome, workers)
   const roles = roleViews(state, outcome)
   const total = totalOf(books, summaries.map((summary) => summary.books))
   const startedAt = least(lifetimes.map(([from]) => from), context.startedAt)
@@ -272,9 +272,13 @@ function assetsOf(assets: OutboxView['assets']): Pick<BackendStatus, 'assets'> {
   return { assets: { pending, ...rejected === 0 ? {} : { rejected }, bytes } }
 }
 
-function failuresOf(state: State, { failed, status }: Outcome): Failure[] {
+function failuresOf(state: State, { failed, status }: Outcome, workers: readonly MemberView[]): Failure[] {
   const main = state.roster.mainRoles().map(({ name }) => name)
-  return withCulprits(failed, state.findings.list(), (culprit) => {
+  return withCulprits(failed, state.findings.list(), (found) => {
+    // A probe does not know what its process has logged.
+    const own = workers.findLast(({ rank, origin }) =>
+      rank === found.rank && origin.pid === found.pid && origin.node === found.host)
+    const culprit = { ...found, lastStep: found.lastStep ?? own?.lastStep ?? null }
     const isMain = main.length === 0 || main.includes(culprit.role ?? DEFAULT_ROLE)
     return isMain ? { ...culprit, recovered: status === 'finished' } : { ...culprit, tolerated: true }
   })
