@@ -63,7 +63,7 @@ export function omissionText({ cause, unit, count: n, names, more, among, reason
     case 'rejected':
       return `rejected ${what}: ${reason}`
     case 'downsampled':
-      return `downsampling to its rate and series limits dropped ${what}`
+      return `downsampling skipped ${what}; the run directory has all values`
     case 'late':
       return `dropped ${what} that arrived after the backend had received that step`
     default:

@@ -64,7 +64,7 @@ it('the report names rejected, downsampled and shortened values, without secrets
   const omissions = omissionsAt(new Map([[backend, standing]]), backend)
   expect(backendReport([{ name: backend, omissions }])).toEqual([
     'backend comet: rejected 1,200 points (a, b, c, d, e and others): HTTP 400 from https://***@host/',
-    'backend comet: downsampling to its rate and series limits dropped 4 points (a)',
+    'backend comet: downsampling skipped 4 points (a); the run directory has all values',
     'backend comet: to stay within its rate limit, dropped the statistics over ranks of 2 rows (b)',
   ])
 })
