@@ -141,6 +141,8 @@ export interface Bodies {
     repeatedMetric?: string
     /** Trackers that keep several values of a step get all of this process's, as from MLflow's client. */
     keepsRepeats?: true
+    /** The process waits to read what it has logged. */
+    isReading?: true
     /** The Comet drop-in adds fields that begin with `comet` (docs/contributing/backends.md). */
     [field: `comet${string}`]: unknown
   }

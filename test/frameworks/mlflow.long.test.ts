@@ -45,6 +45,24 @@ with mlflow.start_run(run_id=run.info.run_id):
 
 // The models of today are not those of its oldest version.
 ofNewest('mlflow', (scripts) => {
+  it('a rank reads its values and files back before rank 0 has logged', async () => {
+    const place = scripts()
+    const code = `
+import os, time, mlflow
+with mlflow.start_run() as run:
+    while os.environ["RANK"] == "0" and not os.path.exists("read"):
+        time.sleep(0.1)
+    for step in range(3):
+        mlflow.log_metric("loss", 1, step=step)
+    mlflow.log_text("text", "note.txt")
+    assert len(mlflow.MlflowClient().get_metric_history(run.info.run_id, "loss")) == 3
+    assert mlflow.artifacts.load_text("runs:/%s/note.txt" % run.info.run_id) == "text"
+    open("read", "w").close()
+`
+    await place.supervised(['--nproc', '2'], [place.python, '-c', code], env)
+    expect(place.stepsOf('loss')).toEqual(onEach(2, upTo(3)))
+  })
+
   it('autolog(): a run for each model, each point once', async () => {
     const place = scripts()
     await place.supervised([], [place.python, 'mlflow_autolog.py'], env)

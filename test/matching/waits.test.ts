@@ -78,6 +78,7 @@ describe('a rank that is ahead', () => {
   test.for<[string, (cluster: Cluster, worker: Worker) => unknown]>([
     ['an artifact', (cluster, worker) => cluster.send(worker.say(Kind.artifact, { name: 'model' }))],
     ['an alert', (cluster, worker) => cluster.send(worker.say(Kind.facts, { alert: { title: 'NaN' } }))],
+    ['a read', (cluster, worker) => cluster.send(worker.say(Kind.facts, { isReading: true }))],
     ['a crash', (cluster, worker) => cluster.end(worker, { exit: 1, signal: null, cause: 'end-record' })],
   ])('waits only briefly before %s', ([, act]) => {
     const [cluster, , second] = started(false)

@@ -366,9 +366,9 @@ const decideAt = (queue: Queue): number =>
 /** By so much the batches of two nodes can be apart in a large job (ms). */
 const transitMs = (member: Member): number => 1.5 * flushMsOf(member.unpack().origin.worldSize)
 
-/** Training may wait for the version of an artifact or the step of a state, and a person for an alert. */
+/** Training may wait for a version, the step of a state or its own values, and a person for an alert. */
 const isAwaited = ({ kind, body }: Batch['payloads'][number]): boolean =>
   kind === Kind.artifact ||
   kind === Kind.resume ||
   kind === Kind.event ||
-  (kind === Kind.facts && 'alert' in jsonOf(body))
+  (kind === Kind.facts && Object.keys(jsonOf(body)).some((key) => key === 'alert' || key === 'isReading'))

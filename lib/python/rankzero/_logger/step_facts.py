@@ -1,4 +1,4 @@
-"""Records from which the aggregator learns about repeated steps (lib/state/rows/)."""
+"""Records from which the aggregator learns how to treat the steps of a process."""
 
 from typing import Set
 
@@ -15,6 +15,11 @@ class StepFacts:
         """Trackers that keep several values of a step get all of this process's from now on."""
         recorder = self._recorder
         recorder.submit("other", None, lambda: recorder.payload(Kind.facts, {"keepsRepeats": True}))
+
+    def note_reading(self) -> None:
+        """The script waits to read what it has logged, so its calls must stop waiting for a lower rank."""
+        recorder = self._recorder
+        recorder.submit("other", None, lambda: recorder.payload(Kind.facts, {"isReading": True}))
 
     def note_repeated(self, name: str) -> None:
         """A value of `name` has replaced one that the script's own tracker would still show."""
