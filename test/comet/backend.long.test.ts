@@ -61,7 +61,7 @@ describe('backend comet', () => {
 
   it('keeps out of an experiment that a run is in whose locks it does not see', async () => {
     await begin()
-    const flags = ['--key', 'shared', '--exit-timeout', '5']
+    const flags = ['--key', 'shared'.repeat(6), '--exit-timeout', '5']
     const first = place.start(train(1, ...flags), { ...place.endless, T_RATE: '50' })
     await arrived(server.desk)
     const [locks, runs] = [join(place.root, 'other'), join(place.root, 'there')]

@@ -52,7 +52,6 @@ const TABLE: Record<string, Row> = {
   tensorboard: {
     invalid: ['RANKZERO_TENSORBOARD_DIR', 'gs://bucket/logs', 'logs'],
     unusable: [{ RANKZERO_TENSORBOARD_DIR: '/dev/null/logs' }, /ENOTDIR/],
-    omits: [{}, { cause: 'late', count: 1, names: ['loss'] }],
   },
   comet: {
     invalid: ['RANKZERO_COMET_CALLS', 'many', '100/1'],
