@@ -114,7 +114,7 @@ it('a long series is written to TensorBoard again only at the end, unless much o
   expect(job.finish().board()).toEqual(job.local())
 })
 
-/** Slow ranks, batch and epoch counters, declared axes, kills, resumes, rewinds and restarts of the aggregator. */
+/** Slow ranks, batch and epoch counters, declared axes, kills, resumes, rewinds and aggregator restarts. */
 function play(seed: number): TrackedJob {
   const random = randomOf(seed)
   const below = (limit: number): number => Math.floor(random() * limit)
