@@ -4,7 +4,7 @@ import { isPodSource, isSlurmStep, jaxCoordinator, LOOPBACK } from './launchers.
 import { launcherAbove, launchOf } from './meeting.ts'
 import type { Program } from './program.ts'
 import { sha256 } from './sha256.ts'
-import type { Env, Facts, Identity } from './types.ts'
+import type { Env, Facts, Identity, ProcessFact } from './types.ts'
 
 /** Further arguments share one digest, which bounds the size of a claim. */
 const COMMAND_WORDS_MAX = 128
@@ -23,6 +23,8 @@ export interface Start {
   nodes: number
   /** torchrun's restart count; null under other launchers. */
   restarts: number | null
+  /** Under torchrun: the local rank, and the process that torchrun has started for it. */
+  worker: string
 }
 
 export interface RunClaim extends Start {
@@ -37,7 +39,7 @@ export interface RunClaim extends Start {
   rank: number
   world: number
   /**
-   * Who calls `init()`. `id`: a drop-in that was given an ID, and `drop-in` one that was not. `training`,
+   * Who calls `init()`. `id`: a drop-in that resumes a run by its ID, and `drop-in` any other. `training`,
    * `continuation` (from a checkpoint) and `evaluation`: a framework integration. `side`: a trial of a
    * search, or a process that has left the job's runs.
    */
@@ -92,7 +94,13 @@ export function startOf(env: Env, facts: Facts, identity: Identity, isSupervised
     node: local === worldSize ? 0 : nodeRank,
     nodes: nodesOf(env, { ...identity, localWorldSize: local }, isSupervised),
     restarts: /^[0-9]{1,9}$/.test(count) ? Number(count) : isElastic ? 0 : null,
+    worker: isElastic && above !== null ? `${identity.localRank} ${workerBelow(above, facts)}` : '',
   }
+}
+
+function workerBelow(launcher: ProcessFact, { ancestors, pid, procStart }: Facts): string {
+  const worker = ancestors[ancestors.indexOf(launcher) - 1] ?? { pid, start: procStart }
+  return `${worker.pid} ${worker.start}`
 }
 
 /** The Slurm step that a wrapped script has started, if it has all ranks of the launch; otherwise empty. */

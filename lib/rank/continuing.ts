@@ -1,7 +1,8 @@
 /**
  * Whether a launch is the same training as the launches of a run, all of which have exited. Pure.
  *
- * An extra run loses nothing and a wrong merge does, so a launch continues a run only on evidence.
+ * Equal commands and configs prove nothing, because a script may read its seed from the environment. So a
+ * launch continues a run only if it asks to, and they merely select that run.
  */
 import type { RunClaim } from './claim.ts'
 import { namesAnother, partOf } from './job.ts'
@@ -28,18 +29,22 @@ export function isDeclared({ before }: History, mine: RunClaim): boolean {
   return before.some(({ members }) => members.some(({ claim }) => hasSameKey(claim, mine)))
 }
 
+/** It asks to resume, and repeats a launch that has failed. */
 export function isRetry(history: History, mine: RunClaim): boolean {
   const last = ofScript(history, mine).at(-1)
-  if (last === undefined || !last.members.some(hasFailed)) return false
+  if (last === undefined) return false
+  const addsOption = addsResumeOption(history, mine)
+  // The nodes must agree, although only one of them may have seen the failure.
+  if (!last.members.some(hasFailed) && !(addsOption && isPartlyElsewhere(last, mine))) return false
   const theirs = peerOf(last, mine).claim
   if (!hasSameKey(theirs, mine)) return false
   if ((mine.kind === 'id' || mine.managed) && repeats(theirs, mine)) return true
-  if (!repeatsCommand(history, theirs, mine)) return false
+  if (!(addsOption || mine.resumes || mine.role !== '') || !repeatsCommand(theirs, mine)) return false
   // The other nodes see no name or config, and will continue.
   if (isPartlyElsewhere(last, mine) && last.members.some(({ claim }) => knowsLess(claim, last))) return true
-  if (!repeatsConfig(history, theirs, mine)) return false
+  if (!repeatsConfig(theirs, mine)) return false
   const isNewName = isRenamed(theirs, mine)
-  if (!addsResumeOption(history, mine) && (isNewName || knowsLess(mine, last))) return false
+  if (!addsOption && (isNewName || knowsLess(mine, last))) return false
   // A run that fits better, or as well and is newer, has taken the failed one's place.
   const alternatives = ofOtherRuns(
     history.all.slice(isNewName ? 0 : history.all.indexOf(last) + 1),
@@ -47,9 +52,18 @@ export function isRetry(history: History, mine: RunClaim): boolean {
     mine,
   )
   return !alternatives.some(
-    (other) =>
-      !isRenamed(other, mine) && repeatsCommand(history, other, mine) && repeatsConfig(history, other, mine),
+    (other) => !isRenamed(other, mine) && repeatsCommand(other, mine) && repeatsConfig(other, mine),
   )
+}
+
+/** It repeats a failed launch without asking to resume, so it may be a retry or the next seed. */
+export function repeatsFailure({ all }: History, mine: RunClaim): boolean {
+  const last = all.findLast((launch) => {
+    const theirs = peerOf(launch, mine).claim
+    return repeatsCommand(theirs, mine) && repeatsConfig(theirs, mine) && !isRenamed(theirs, mine)
+  })
+  const isRepeat = last !== undefined && hasSameCommand(peerOf(last, mine).claim, mine)
+  return isRepeat && !mine.resumes && last.members.some(hasFailed)
 }
 
 /** For a launch that is no retry. `resume`: it repeats a command to continue. `follows`: another program. */
@@ -64,26 +78,27 @@ export function compare(history: History, last: Launch, mine: RunClaim): Differe
   if (history.isTrained && (mine.kind === 'training' || isOfLaterRun)) return 'training'
   const isOfParent = mine.config === '' && mine.under !== ''
   if ((mine.config !== theirs.config && !isOfParent) || knowsLess(mine, same ?? last)) return 'config'
-  if (isOfParent || followsByKind(history, same, mine)) return 'follows'
-  const alternatives = ofOtherRuns(history.all, last, mine).filter(
-    (other) => other.config === mine.config && !isRenamed(other, mine),
+  const isOfOneScript = mine.under !== '' || (mine.spawner !== 0 && mine.spawner === theirs.spawner)
+  if (isOfParent || mine.kind === 'id' || (isOfOneScript && followsByKind(history, same, mine))) {
+    return 'follows'
+  }
+  if (same === undefined) return 'script'
+  if (!mine.resumes) return hasSameCommand(theirs, mine) ? 'repeat' : 'arguments'
+  if (!repeatsCommand(theirs, mine)) return 'arguments'
+  const isAmbiguous = ofOtherRuns(history.all, last, mine).some(
+    (other) => other.config === mine.config && !isRenamed(other, mine) && repeatsCommand(other, mine),
   )
-  // A further script, such as a test, may be about any training that has its config.
-  const isFurtherScript = ofScript(history, mine)[0] !== history.before[0]
-  if (isFurtherScript && alternatives.length > 0) return 'script'
-  if (same === undefined) return mine.config === '' ? 'script' : 'follows'
-  if (!repeatsCommand(history, theirs, mine)) return 'arguments'
-  // A rank on another node may have failed, and that node will continue.
-  if (isPartlyElsewhere(same, mine)) return 'follows'
-  const isAmbiguous = alternatives.some((other) => repeatsCommand(history, other, mine))
-  return declaresResume(history, mine) && !isAmbiguous ? 'resume' : 'repeat'
+  return isAmbiguous ? 'repeat' : 'resume'
 }
 
-/** @param same The last launch of its script. */
+/**
+ * For the ranks that one script starts for each call of a trainer, as Lightning's `ddp_spawn` does.
+ * @param same The last launch of its script.
+ */
 function followsByKind({ before }: History, same: Launch | undefined, { kind }: RunClaim): boolean {
   // It may yet turn out to be the next training, whose success would hide that failure.
   if (kind === 'evaluation') return same?.members.some(hasFailed) !== true
-  if (kind !== 'training') return kind === 'id' || kind === 'continuation'
+  if (kind !== 'training') return kind === 'continuation'
   const isPreparation = ({ members }: Launch): boolean =>
     members.every((one) => one.claim.kind !== 'training' && !hasFailed(one))
   return before.every(isPreparation)
@@ -98,27 +113,25 @@ const ofOtherRuns = (all: readonly Launch[], own: Launch, mine: RunClaim): RunCl
     .flatMap(({ base, members }) => (base === own.base ? [] : members.map(({ claim }) => claim)))
     .filter(({ nodes }) => mine.nodes === 1 || nodes !== 1)
 
+/** A trainer's `fit()` from a checkpoint is a resume option too. */
+export const hasResumeOption = ({ kind, program }: RunClaim): boolean =>
+  kind === 'continuation' || program?.hasResumeOption === true
+
 /** If the run began with a resume option, that may name the checkpoint that it fine-tunes. */
 function addsResumeOption(history: History, mine: RunClaim): boolean {
   const [first] = ofScript(history, mine)
-  const began = first && peerOf(first, mine).claim
-  return mine.program?.hasResumeOption === true && began?.program?.hasResumeOption === false
+  return first !== undefined && hasResumeOption(mine) && !hasResumeOption(peerOf(first, mine).claim)
 }
 
-const declaresResume = (history: History, mine: RunClaim): boolean =>
-  Boolean(mine.resumes) || addsResumeOption(history, mine)
-
-function repeatsCommand(history: History, theirs: RunClaim, mine: RunClaim): boolean {
+/** Apart from resume options. */
+function repeatsCommand(theirs: RunClaim, mine: RunClaim): boolean {
   // Code from standard input has only its config to be recognized by.
   if (mine.command.length === 0 && mine.config === '') return false
-  if (!declaresResume(history, mine)) return hasSameCommand(theirs, mine)
   return mine.program?.commands.some((one) => theirs.program?.commands.includes(one)) === true
 }
 
-const repeatsConfig = (history: History, theirs: RunClaim, mine: RunClaim): boolean =>
-  declaresResume(history, mine)
-    ? theirs.program?.config === mine.program?.config
-    : theirs.config === mine.config
+const repeatsConfig = (theirs: RunClaim, mine: RunClaim): boolean =>
+  theirs.program?.config === mine.program?.config
 
 const isRenamed = (theirs: RunClaim, mine: RunClaim): boolean =>
   NAMES.some((by) => namesAnother(mine[by], theirs[by]))

@@ -6,9 +6,11 @@
  */
 import { present } from '../base/assert.ts'
 import type { RunClaim } from './claim.ts'
+import { hasResumeOption } from './continuing.ts'
 import { trialBase } from './job.ts'
 import { place, retriableBases, type Decision, type JobEvent } from './placement.ts'
 import { sha256 } from './sha256.ts'
+import { stays } from './verdict.ts'
 
 type ClaimEvent = Extract<JobEvent, RunClaim>
 
@@ -73,9 +75,10 @@ export function decideStep(
   const hasEnded = base !== mine.home && (verdict === 'retry' || verdict === 'restart') && !isOpen
   const instead = hasEnded ? 'ended' : verdict === 'first' && isHomeTaken ? 'running' : null
   const decision: Decision = { base, verdict, followsTraining, labels, order: records.length }
+  const mayBeRetry = !stays(verdict) && (Boolean(mine.resumes) || hasResumeOption(mine))
   return {
     decision: instead ? { ...decision, base: trialBase(mine.home, mine.claim), verdict: instead } : decision,
-    isStale: presumedExited.length > 0 || ['first', 'running', 'repeat'].includes(verdict),
+    isStale: presumedExited.length > 0 || mayBeRetry || verdict === 'first' || verdict === 'running',
   }
 }
 

@@ -1,6 +1,6 @@
 /** Whether a new launch continues the job's first or newest run (guarantee 8). Pure. */
 import type { RunClaim } from './claim.ts'
-import { compare, isDeclared, isRetry, type Difference, type History } from './continuing.ts'
+import { compare, isDeclared, isRetry, repeatsFailure, type Difference, type History } from './continuing.ts'
 import { hasFailed, hasSameStart, peerOf, memberOfRank, type Launch } from './launch.ts'
 
 /**
@@ -8,9 +8,16 @@ import { hasFailed, hasSameStart, peerOf, memberOfRank, type Launch } from './la
  * whose steps may replace earlier ones. `nodes`: it should have its own run, but its nodes cannot agree.
  */
 const STAYING = ['first', 'restart', 'retry', 'resume', 'follows', 'nodes'] as const
-export type Verdict = (typeof STAYING)[number] | 'several' | 'running' | 'ended' | 'trial' | Difference
+export type Verdict =
+  | (typeof STAYING)[number]
+  | Difference
+  | 'several'
+  | 'running'
+  | 'ended'
+  | 'trial'
+  | 'failed'
 
-export const stays = (verdict: Verdict): boolean => STAYING.some((one) => one === verdict)
+export const stays = (verdict: string): boolean => STAYING.some((one) => one === verdict)
 
 /** A trial is never retried, and only its own node would know of the failure of a rank. */
 export const isRetriable = ({ kind, nodes, spawner, world }: RunClaim): boolean =>
@@ -65,17 +72,25 @@ function judgeAfter(last: Launch, history: History, mine: RunClaim): Verdict {
   if (mine.kind === 'side' || (isSpawned && mine.role + mine.under === '' && !isOfTrainer)) return 'trial'
   if (isRunning) return 'running'
   if (!isSpawned && isRetry(history, mine)) return mine.managed ? 'restart' : 'retry'
-  return isDeclared(history, mine) ? 'resume' : compare(history, last, mine)
+  const verdict = isDeclared(history, mine) ? 'resume' : compare(history, last, mine)
+  return !stays(verdict) && repeatsFailure(history, mine) ? 'failed' : verdict
 }
 
-/** The launches of a torchrun that has restarted. Its count stays the same when nodes join or leave. */
+/**
+ * The launches of a torchrun that has restarted. Its count stays the same when nodes join or leave, and
+ * when only another node has failed.
+ */
 function findRestarted(all: readonly Launch[], mine: RunClaim): Launch[] {
   const own = all.filter(({ members }) =>
     members.some(({ claim }) => claim.id === mine.id && claim.launcher === mine.launcher),
   )
-  const last = own.at(-1)?.members[0].claim
+  const last = own.at(-1)?.members
   if (last === undefined || mine.restarts === null) return []
-  return mine.restarts > (last.restarts ?? 0) || (mine.launcher !== '' && last.world !== mine.world)
-    ? own
-    : []
+  const { restarts, world } = last[0].claim
+  const isResized = mine.launcher !== '' && world !== mine.world
+  const isReplaced = last.some(({ claim }) => replaces(mine.worker, claim.worker))
+  return mine.restarts > (restarts ?? 0) || isResized || isReplaced ? own : []
 }
+
+const replaces = (worker: string, earlier: string): boolean =>
+  worker !== earlier && worker.split(' ')[0] === earlier.split(' ')[0]

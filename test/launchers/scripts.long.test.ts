@@ -140,7 +140,11 @@ const stage = (by: Line['by'], training: number, more: Partial<Line> = {}): Line
 
 it('a retry and two stages, with torchrun and mpirun', () =>
   expectScript({
-    lines: [stage('mpirun', 0, { fails: true }), stage('mpirun', 1, { fails: true }), stage('torchrun', 1)],
+    lines: [
+      stage('mpirun', 0, { fails: true }),
+      stage('mpirun', 1, { fails: true }),
+      stage('torchrun', 1, { args: ['--resume'] }),
+    ],
     nodes: 1,
   }))
 

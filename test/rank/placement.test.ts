@@ -49,17 +49,24 @@ const CASES: [what: string, Step[], runs: string, verdict: string][] = [
   ['rank 0 only, then all ranks', [torchrun(0, 1, X), torchrun(1, 2, Y), torchrun(0, 2, Y)], 'ABB', 'config'],
   ['… by hand', [rank(0, X), ...pair(Y)], 'ABB', 'config'],
   ['a config on rank 0 only', [rank(0, X), rank(1), rank(1), rank(0, Y)], 'AABB', 'config'],
-  ['a new script with an equal config', [X, Y, { ...X, ...TEST }], 'ABA', 'follows'],
+  ['a new script with an equal config', [X, { ...X, ...TEST }], 'AB', 'script'],
+  ['… in a resumed job', [X, { ...X, ...TEST, ...RESUMED }], 'AB', 'script'],
   ['… of a later run', [X, Y, { ...Y, ...TEST }], 'ABC', 'config'],
-  ['… of two runs', [X, X, { ...X, ...TEST }], 'ABC', 'script'],
-  ['… and no name after a name', [named('a', X), { ...X, ...TEST }], 'AA', 'follows'],
   ['a new script without a config', [{}, TEST], 'AB', 'script'],
   ['other arguments with an equal config', [X, { ...X, args: ['--test'] }], 'AB', 'arguments'],
   ['a command that repeats after a success', [X, X], 'AB', 'repeat'],
   ['… in a resumed job', [X, { ...X, ...RESUMED }], 'AA', 'resume'],
-  ['… with a resume option', [X, from('a', X)], 'AA', 'resume'],
+  ['… that fits two runs', [X, X, { ...X, ...RESUMED }], 'ABC', 'repeat'],
+  ['… with a resume option', [X, from('a', X)], 'AB', 'arguments'],
   ['… that is in its config', [{}, from('a')], 'AB', 'config'],
-  ['… that fits two runs', [X, X, from('a', X)], 'ABC', 'repeat'],
+  ['a command that repeats after a failure', [FAILS, {}], 'AB', 'failed'],
+  ['… of a later run', [X, FAILS, {}], 'ABC', 'failed'],
+  ['… and then after a success', [FAILS, {}, {}], 'ABC', 'repeat'],
+  ['… and after its retry', [FAILS, from('a'), {}], 'AAB', 'config'],
+  ['… with the resume option that it had', [from('a', FAILS), from('a')], 'AB', 'failed'],
+  ['… with a key, but no resume', [{ ...FAILS, code: { key: 1 } }, { code: { key: 1 } }], 'AB', 'failed'],
+  ['… on one rank, while the other lives', [rank(0, LIVES), rank(1, FAILS), rank(1)], 'AAB', 'failed'],
+  ['… in a resumed job', [FAILS, RESUMED], 'AA', 'retry'],
   ['a resume by key', [{ code: { key: 1 } }, X, { ...BY_KEY, ...Y }], 'ABA', 'resume'],
   ['… of another run', [FAILS, BY_KEY], 'AB', 'name'],
   ["a resume by the first run's ID", [X, { ...BY_KEY, resumes: 'first' }], 'AA', 'resume'],
@@ -78,25 +85,19 @@ const CASES: [what: string, Step[], runs: string, verdict: string][] = [
   ],
   ['fine-tunes of two checkpoints', [from('a', FAILS), from('b')], 'AB', 'config'],
   ['… which a resumed job takes for one', [from('a', FAILS), from('b', RESUMED)], 'AA', 'retry'],
-  ['a new rank, which has no name', [named('a', FAILS), rank(1)], 'AB', 'config'],
+  ['a new rank, which has no name', [named('a', FAILS), rank(1, RESUMED)], 'AB', 'config'],
   [
     'a training after a retry that was split off',
     [rank(0, { ...X, ...FAILS }), rank(1, FAILS), rank(1), rank(0, X), rank(0, X)],
     'AABBC',
     'repeat',
   ],
-  [
-    'the test of another training in a resumed job',
-    [X, { ...X, ...TEST }, { ...X, args: ['b'] }, { ...X, ...TEST, ...RESUMED }],
-    'AABC',
-    'script',
-  ],
-  ['a retry after a kill', [{ after: 'is killed' }, {}], 'AA', 'retry'],
-  ['a retry of a script that had ended its run', [{ after: 'fails after end()' }, {}], 'AA', 'retry'],
-  ['a retry after a test', [{ ...X, ...FAILS }, { ...X, ...TEST }, X], 'AAA', 'retry'],
-  ['a retry of the first run after another', [FAILS, X, {}], 'ABA', 'retry'],
-  ['a retry of the newest run', [X, FAILS, { role: 'e' }, {}], 'ABAB', 'retry'],
-  ['… and of no other', [X, FAILS, Y, {}], 'ABCD', 'config'],
+  ['a retry after a kill', [{ after: 'is killed' }, RESUMED], 'AA', 'retry'],
+  ['a retry of a script that had ended its run', [{ after: 'fails after end()' }, RESUMED], 'AA', 'retry'],
+  ['a retry after a test', [{ ...X, ...FAILS }, { ...X, ...TEST }, from('a', X)], 'ABA', 'retry'],
+  ['a retry of the first run after another', [FAILS, X, from('a')], 'ABA', 'retry'],
+  ['a retry of the newest run', [X, FAILS, { role: 'e' }, from('a')], 'ABAB', 'retry'],
+  ['… and of no other', [X, FAILS, Y, from('a')], 'ABCD', 'config'],
   ['a restart by Ray', [named('a', FAILS), named('b', { managed: true })], 'AA', 'restart'],
   ['a claim of an earlier release', [{ ...FAILS, program: undefined }, from('a')], 'AB', 'config'],
   [
@@ -119,38 +120,68 @@ const CASES: [what: string, Step[], runs: string, verdict: string][] = [
   ],
   ['a retry with another key', [{ ...FAILS, code: { key: 1 } }, { code: { key: 2 } }], 'AB', 'name'],
   ['a retry in another project', [FAILS, { code: { project: 'p' } }], 'AB', 'name'],
-  ['a retry after a failure of the other rank', [rank(0), rank(1, FAILS), ...pair()], 'AAAA', 'retry'],
+  ['a retry after a failure of the other rank', [rank(0), rank(1, FAILS), ...pair(RESUMED)], 'AAAA', 'retry'],
   [
     'a retry of one rank, then the next stage',
-    [rank(0, { args: ['a'] }), rank(1, FAILS), rank(1), ...pair({ ...Y, args: ['b'] })],
+    [rank(0, { args: ['a'] }), rank(1, FAILS), rank(1, RESUMED), ...pair({ ...Y, args: ['b'] })],
     'AAABB',
     'config',
   ],
   ['a retry of several runs', [...pair({ after: 'dies in its second run' }), ...pair()], 'AABB', 'several'],
   ['a restart by torchrun', [torchrun(0, 1, LIVES), torchrun(0, 1, Y, 1)], 'AA', 'restart'],
+  [
+    '… that only another node has counted',
+    [torchrun(0, 1, { after: 'is killed', worker: '0 5 1' }), torchrun(0, 1, { worker: '0 6 2' })],
+    'AA',
+    'restart',
+  ],
+  [
+    '… unlike a repeat by the same worker',
+    [torchrun(0, 1, { ...FAILS, worker: '0 5 1' }), torchrun(0, 1, { worker: '0 5 1' })],
+    'AB',
+    'failed',
+  ],
   ['… with another size', [torchrun(0, 1), torchrun(2, 1, Y, 0, 3)], 'AA', 'restart'],
   ['… of a later run', [X, torchrun(0, 1, FAILS), torchrun(0, 1, X, 1)], 'ABB', 'restart'],
   ['… of two programs', [torchrun(0, 1, X), torchrun(0, 1, FAILS), torchrun(0, 1, X, 1)], 'ABC', 'several'],
   ['two programs under one torchrun', [torchrun(0, 1, X, 1), torchrun(0, 1, Y, 1)], 'AB', 'config'],
   ['an init() that raised', [{ after: 'raises' }, Y], 'AA', 'first'],
   ['a drop-in', [{}, { kind: 'drop-in' }], 'AB', 'drop-in'],
-  ['… that is retried', [FAILS, { kind: 'drop-in' }], 'AA', 'retry'],
+  ['… that repeats a failure', [FAILS, { kind: 'drop-in' }], 'AB', 'failed'],
+  ['… with a resume option', [FAILS, from('a', { kind: 'drop-in' })], 'AA', 'retry'],
   [
-    'a drop-in with an ID',
+    'a drop-in that resumes an ID',
     [FAILS, { kind: 'id', ...X }, { kind: 'id', ...X, args: ['b'] }],
     'AAA',
     'follows',
   ],
   ['multiprocessing trials', [{ ...FAILS, spawner: 1 }, { spawner: 1 }], 'AB', 'trial'],
   ['… of two ranks', [...pair({ spawner: 1 }), ...pair({ spawner: 1 })], 'AABB', 'trial'],
-  ['spawned ranks of a retry', [...pair({ ...FAILS, spawner: 1 }), rank(0, { spawner: 2 })], 'AAA', 'retry'],
+  [
+    'spawned ranks of a retry',
+    [...pair({ ...FAILS, spawner: 1 }), rank(0, from('a', { spawner: 2 }))],
+    'AAA',
+    'retry',
+  ],
   [
     'spawned ranks of a test',
     [rank(0, { spawner: 1 }), rank(0, { spawner: 1, kind: 'evaluation' })],
     'AA',
     'follows',
   ],
-  ['a training after a preparation', [{}, { kind: 'training' }], 'AA', 'follows'],
+  [
+    '… that another script has spawned',
+    [rank(0, { spawner: 1 }), rank(0, { spawner: 2, kind: 'evaluation' })],
+    'AB',
+    'repeat',
+  ],
+  [
+    "a training after an evaluation, in a logger's ranks",
+    [LIVES, ...(['evaluation', 'training'] as const).map((kind) => rank(0, { ...X, under: 'p', kind }))],
+    'AAA',
+    'follows',
+  ],
+  ['a training after a preparation', [{}, { ...TEST, kind: 'training' }], 'AB', 'script'],
   ['… after a failure', [FAILS, { kind: 'training', args: ['b'] }], 'AB', 'arguments'],
   ['… after another that has not said so', [{ kind: 'training' }, { kind: 'training' }], 'AB', 'repeat'],
   [
@@ -159,11 +190,19 @@ const CASES: [what: string, Step[], runs: string, verdict: string][] = [
     'AB',
     'arguments',
   ],
-  ['… from a checkpoint', [FAILS, { kind: 'continuation', args: ['b'] }], 'AA', 'follows'],
+  ['… from a checkpoint', [FAILS, { kind: 'continuation', args: ['b'] }], 'AB', 'arguments'],
+  ["an integration's retry from a checkpoint", [FAILS, { kind: 'continuation' }], 'AA', 'retry'],
+  ['… after a success', [{}, { kind: 'continuation' }], 'AB', 'repeat'],
+  [
+    '… from which the run began',
+    [{ ...FAILS, kind: 'continuation' }, { kind: 'continuation' }],
+    'AB',
+    'failed',
+  ],
   [
     'trainings and their tests',
     [{ after: 'trains' }, { kind: 'evaluation' }, { kind: 'training' }, { kind: 'evaluation' }],
-    'AABC',
+    'ABCD',
     'training',
   ],
   ["a logger's program that runs again", [{ kind: 'side' }, { kind: 'side' }], 'AB', 'trial'],
@@ -176,6 +215,7 @@ const CASES: [what: string, Step[], runs: string, verdict: string][] = [
   ['two scripts with one key', [X, { ...LIVES, code: { key: 1 } }, { code: { key: 1 } }], 'ABB', 'key'],
   ['evaluations with a role', [X, Y, { role: 'e', ...X }, { role: 'e', ...Y }], 'ABAA', 'follows'],
   ['a role and a pool in a later stage', [X, LIVES, { role: 'e' }, { kind: 'pool' }], 'ABBB', 'first'],
+  ['a role that is started again', [{ role: 'e', ...FAILS }, { role: 'e' }], 'AA', 'retry'],
   ['two of a role at once', [{ role: 'e', ...LIVES }, { role: 'e' }], 'AB', 'running'],
   [
     'ranks of a role on two ports',
@@ -185,7 +225,8 @@ const CASES: [what: string, Step[], runs: string, verdict: string][] = [
   ],
   ['an unwrapped pod', [rank(0, X), rank(0, { ...Y, pinned: true })], 'AA', 'follows'],
   ['stages on the same nodes', [onNodes(2, X), onNodes(2, Y)], 'AB', 'config'],
-  ['… whose command may have failed on another node', [onNodes(2, X), onNodes(2, X)], 'AA', 'follows'],
+  ['… with one command', [onNodes(2, X), onNodes(2, X)], 'AB', 'repeat'],
+  ['… that may have failed on another node', [onNodes(2), onNodes(2, from('a'))], 'AA', 'retry'],
   ['… on more nodes', [onNodes(2, X), onNodes(3, Y)], 'AA', 'nodes'],
   ['… after a stage on one node', [X, onNodes(2, Y), onNodes(2)], 'AAB', 'config'],
   [
@@ -218,7 +259,10 @@ it.each(CASES)('%s', (_, steps, runs, verdict) => {
 })
 
 it('tells all ranks of a later program, and none of the first, that the run holds a training', () => {
-  const { events } = play([...pair({ after: 'trains' }), ...pair({ kind: 'evaluation' })])
+  const { events } = play([
+    ...pair({ after: 'trains', spawner: 1 }),
+    ...pair({ kind: 'evaluation', spawner: 1 }),
+  ])
   expect([...place(events).values()].map((one) => one.followsTraining)).toEqual([false, false, true, true])
 })
 
@@ -229,7 +273,7 @@ it('names the run that an earlier launch has given the key, but not that of its 
 
 it('keeps a run open for a retry that is still in init() when a newer run begins', () => {
   const log = play([X, FAILS])
-  const [retry, newer] = [log.init({}, false), log.init(Y)]
+  const [retry, newer] = [log.init(RESUMED, false), log.init(Y)]
   expect(retriableBases(log.events)).toEqual(new Set([retry.base, newer.base]))
   log.exit(retry, 1)
   expect(retriableBases(log.events)).toEqual(new Set([newer.base]))

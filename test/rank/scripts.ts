@@ -52,8 +52,8 @@ export function generate(seed: number, only?: Line['by']): Script {
     nodes === 1 ? 'only rank 0 describes' : 'all',
   )
   const config = pick(parent ? 'fixed' : 'none', 'fixed', 'with options')
-  // A training that looks like the previous one is its continuation, if that one may be incomplete.
-  if (seedIn.length === 0 && (resumed || nodes === 2)) seedIn.push(pick('args', 'config', 'name'))
+  // A resumed job declares that a training which looks like the previous one is its continuation.
+  if (seedIn.length === 0 && resumed) seedIn.push(pick('args', 'config', 'name'))
   const style: Style = { seedIn, config, ranks: parent ? 'all' : ranks, dropIn: !only && next() < 0.2 }
   const launchers: Line['by'][] = ['torchrun', 'hand', 'standalone', 'mpirun', 'python']
   const lines: Line[] = []
@@ -94,7 +94,7 @@ function linesOf(
     return { ...start, script: 'train', args, name, config, ranks, dropIn, ...more }
   }
   const lines = Array.from({ length: retries }, (_, attempt) => line(attempt, { fails: true }))
-  const end = pick('success', 'success', 'test', 'role', seedIn.length > 0 ? 'given up' : 'success')
+  const end = pick('success', 'success', 'test', 'role', 'given up')
   lines.push(line(retries, { fails: end === 'given up' }))
   if (end === 'test') {
     // It may find the newest checkpoint by itself.
@@ -116,7 +116,9 @@ export function optionsOf({ ranks, name, config }: Line, rank: number): Pick<Lin
 /** How many ranks of each attempt, named `<line>.<attempt>`, have logged to a run. */
 export type Outcome = Record<string, number>
 
-export function faultsOf({ lines, nodes }: Script, runs: readonly Outcome[]): string[] {
+const asksToResume = ({ args }: Line): boolean => args.some((word) => /resume|ckpt/.test(word))
+
+export function faultsOf({ lines, nodes, resumed }: Script, runs: readonly Outcome[]): string[] {
   const faults: string[] = []
   const linesIn = (run: Outcome): Line[] => Object.keys(run).map((attempt) => lines[parseInt(attempt)]!)
   for (const [at, line] of lines.entries()) {
@@ -128,13 +130,19 @@ export function faultsOf({ lines, nodes }: Script, runs: readonly Outcome[]): st
     const isTraining = (one: Line): boolean => one.training === line.training && one.script === 'train'
     // A rank without the config cannot recognize its retry, and a node does not see failures on the others.
     const maySplit = line.ranks === 'only rank 0 describes' || (nodes === 2 && line.training > 0)
-    if (!maySplit && runs.filter((run) => linesIn(run).some(isTraining)).length > 1) {
-      faults.push(`training ${line.training} is split`)
+    const retries = lines.filter(isTraining).slice(1)
+    const homes = runs.filter((run) => linesIn(run).some(isTraining)).length
+    if (resumed || retries.every(asksToResume)) {
+      if (!maySplit && homes > 1) faults.push(`training ${line.training} is split`)
+    } else if (homes <= retries.length) {
+      faults.push(`a retry of training ${line.training} continues its run without asking`)
     }
   }
   for (const run of runs) {
     const trainings = new Set(linesIn(run).flatMap(({ training, role }) => (role ? [] : training)))
     if (trainings.size > 1) faults.push(`trainings ${[...trainings].join()} hide each other`)
+    const scripts = new Set(linesIn(run).flatMap(({ script, role }) => (role ? [] : script)))
+    if (scripts.size > 1) faults.push('a test joins a training without asking')
   }
   return [...new Set(faults)]
 }

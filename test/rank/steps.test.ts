@@ -33,7 +33,7 @@ it.each([
 ])('the retry of a later step %s', (_, nodes, isContinued) => {
   const logs = nodesOfSteps((node) => node === 0)
   const [first, failed, retry] = ['pretrain', 'finetune', 'finetune'].map((name, step) => {
-    const call = { code: { name }, step: `${step}` }
+    const call = { code: { name }, step: `${step}`, args: step === 2 ? ['--resume'] : [] }
     const ranks = nodes.map((node, n) =>
       logs[node]!.init({ ...call, env: task(n, nodes.length, nodes.length, step) }),
     )

@@ -1,4 +1,4 @@
-/** Two trainings that look like a crash and its retry, from the wheel. */
+/** Two trainings that look like a crash and its retry under --resume, from the wheel. */
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { BIN, WheelPlace } from '../packages/wheel.ts'
@@ -15,7 +15,7 @@ it('warns that a launch replaced a metric, and names the export that has the val
   const place = new WheelPlace({ RANKZERO_EXIT_TIMEOUT: '60', RANKZERO_PROVENANCE: 'no' })
   onTestFinished(() => place.dispose())
   const job = ['sh', '-c', 'SEED=1 "$@"; SEED=2 "$@"', 'sh', join(BIN, 'python'), script(place, TRAINER)]
-  const { stderr } = await place.run(['run', '--', ...job])
+  const { stderr } = await place.run(['run', '--key', 'k', '--resume', 'allow', '--', ...job])
   const warnings = [...stderr.matchAll(/launch 2 replaced the values of 'loss' .* in: rankzero (.*)/g)]
   expect(warnings, stderr).toHaveLength(1)
   const [warning, command] = warnings[0]!

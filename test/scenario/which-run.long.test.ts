@@ -29,5 +29,5 @@ it.each(SCRIPTS.map(([, text = '', runs]) => [text, Number(runs)]))('script %$',
   expect(place.runs().flatMap((run) => place.picture(run)?.metrics)).toHaveLength(
     stdout.split('logged').length - 1,
   )
-  expect(stderr.split('To share a run')).toHaveLength(runs)
+  expect(stderr.split('this launch starts a new run')).toHaveLength(runs)
 })

@@ -11,5 +11,11 @@ class NoteTest(unittest.TestCase):
         self.assertIn("overwrite each other", placement_note("follows", DEFAULT_ROLE, "script"))
         self.assertIsNone(placement_note("follows", DEFAULT_ROLE, "id"))
 
+    def test_a_repeated_failure_says_how_to_continue_its_run(self):
+        for kind, advice in [("script", 'a key with resume="allow"'), ("drop-in", "resume it by its ID")]:
+            with self.subTest(kind):
+                note = placement_note("failed", DEFAULT_ROLE, kind)
+                self.assertIn("--key KEY --resume allow to rankzero run, or " + advice, note)
+
     def test_an_id_that_does_not_get_its_run_is_reported(self):
         self.assertIn("starts a new run", placement_note("running", DEFAULT_ROLE, "id"))

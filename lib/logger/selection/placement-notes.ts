@@ -9,12 +9,18 @@ const NEW_RUN_REASONS: Texts = {
   ended: 'the run that it retries has ended, since it had no rank on the node of rankzero run',
   name: "it has another project, name or key than the job's first run",
   config: "its config is not known to equal that of the job's first run",
-  script: "it runs another script, and no config ties it to the job's first run alone",
+  script: "it runs another script than the job's first run",
   arguments: "it has other arguments than the job's first run",
   repeat: 'it repeats a command that is not known to have failed',
+  failed: 'it repeats a failed command without asking to resume',
 }
 const SHARING = "To share a run, pass the same key with resume: 'allow' to init() in each program."
-const SHARING_BY_FLAGS = 'To share a run, pass --key KEY --resume allow to rankzero run.'
+const ADVICE: Texts = {
+  repeat: 'To share a run, pass --key KEY --resume allow to rankzero run.',
+  failed:
+    'To continue the failed run instead, pass --key KEY --resume allow to rankzero run, ' +
+    "or a key with resume: 'allow' to init().",
+}
 const WARNINGS: Texts = {
   follows:
     'another process with this rank already logged to this run, so values at the same step ' +
@@ -32,8 +38,7 @@ export function placementNote(verdict: Placement['verdict'], role: string | unde
     )
   }
   const reason = NEW_RUN_REASONS[verdict]
-  const sharing = verdict === 'repeat' ? SHARING_BY_FLAGS : SHARING
   return reason === undefined
     ? WARNINGS[verdict]
-    : `this launch starts a new run, because ${reason}. ${sharing}`
+    : `this launch starts a new run, because ${reason}. ${ADVICE[verdict] ?? SHARING}`
 }

@@ -7,7 +7,7 @@ import re
 from typing import Any, Dict, List, Mapping, NamedTuple, Optional, Sequence
 
 from .._base.digest import digest_of
-from .._base.process import Facts
+from .._base.process import Facts, ProcessFact
 from .detect import Identity
 from .launchers import LOOPBACK, POD_SOURCES, Env, is_slurm_step, jax_coordinator
 from .rendezvous import head_candidates, launch_of, launcher_above
@@ -22,6 +22,7 @@ class RunClaim(NamedTuple):
     node: Optional[int]
     nodes: int
     restarts: Optional[int]
+    worker: str
     claim: str
     home: str
     under: str
@@ -66,7 +67,13 @@ def start_of(env: Env, facts: Facts, identity: Identity, is_supervised: bool) ->
         "node": 0 if local == identity.world_size else identity.node_rank,
         "nodes": _nodes_of(env, identity._replace(local_world_size=local), is_supervised),
         "restarts": int(count) if re.fullmatch("[0-9]{1,9}", count) else 0 if is_elastic else None,
+        "worker": f"{identity.local_rank} {_worker_below(above, facts)}" if is_elastic and above else "",
     }
+
+
+def _worker_below(launcher: ProcessFact, facts: Facts) -> str:
+    between = facts.ancestors[: facts.ancestors.index(launcher)]
+    return "%d %d" % ((between[-1].pid, between[-1].start) if between else (facts.pid, facts.proc_start))
 
 
 def step_of(env: Env, identity: Identity, start: Mapping[str, Any]) -> str:

@@ -3,7 +3,7 @@
 from typing import List, Optional, Sequence
 
 from .claim import RunClaim
-from .continuing import History, compare, is_declared, is_retry
+from .continuing import History, compare, is_declared, is_retry, repeats_failure
 from .launch import Launch
 
 STAYING = ("first", "restart", "retry", "resume", "follows", "nodes")
@@ -69,7 +69,8 @@ def _judge_after(last: Launch, history: History, mine: RunClaim) -> str:
         return "running"
     if not is_spawned and is_retry(history, mine):
         return "restart" if mine.managed else "retry"
-    return "resume" if is_declared(history, mine) else compare(history, last, mine)
+    verdict = "resume" if is_declared(history, mine) else compare(history, last, mine)
+    return "failed" if verdict not in STAYING and repeats_failure(history, mine) else verdict
 
 
 def _find_restarted(launches: Sequence[Launch], mine: RunClaim) -> List[Launch]:
@@ -82,4 +83,9 @@ def _find_restarted(launches: Sequence[Launch], mine: RunClaim) -> List[Launch]:
     ]
     last = own[-1].members[0].claim if own else mine
     is_resized = mine.launcher != "" and last.world != mine.world
-    return own if mine.restarts > (last.restarts or 0) or is_resized else []
+    is_replaced = any(_replaces(mine.worker, one.claim.worker) for each in own[-1:] for one in each.members)
+    return own if mine.restarts > (last.restarts or 0) or is_resized or is_replaced else []
+
+
+def _replaces(worker: str, earlier: str) -> bool:
+    return worker != earlier and worker.split(" ")[0] == earlier.split(" ")[0]

@@ -79,10 +79,13 @@ def open_run(request: Request) -> Run:
     for_daemons = _for_daemons(request.api_key, request.is_offline)
     project = request.project or logged_in.get("COMET_PROJECT_NAME")
     options: Dict[str, Any] = {"key": request.key, "project": project}
+    kind = "drop-in"
     if request.key is not None and request.resumes:
+        kind = "id"
         options = keys.options_for(request.key, project or os.environ.get("COMET_PROJECT_NAME"))
     _used_keys.add(request.key)
-    kind = "side" if purpose.current().kind == "side" else "id" if request.key else "drop-in"
+    if purpose.current().kind == "side":
+        kind = "side"
     # Under `rankzero run`, these variables would override the key and project of the run that was found.
     names = (KEY, "COMET_PROJECT_NAME") if options["key"] != request.key else ()
     hidden = {name: os.environ.pop(name) for name in names if name in os.environ}

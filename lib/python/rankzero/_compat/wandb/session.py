@@ -23,7 +23,7 @@ from ..shims import say_once
 from . import media, sweeps
 from .config import WandbConfig
 from .history import History
-from .identity import Target, by_id, choices_of, forget_id, setting_of, target_of
+from .identity import RESUMING, Target, by_id, choices_of, forget_id, setting_of, target_of
 from .metrics import Definitions, Metric
 from .names import Error, is_disabled
 from .stored_settings import stored_project
@@ -123,12 +123,12 @@ class Session:
             capture = False if setting_of("console", {}, settings, os.environ) == "off" else None
             root = str(options.get("dir") or os.environ.get("WANDB_DIR"))
             own = {"config": config, "capture": capture, "dir": root if is_bucket_url(root) else None}
-            resumed_id = target.options.get("key") if target.options.get("resume") else None
+            resumed_id = target.options.get("key") if target.options.get("resume") in RESUMING else None
             if not described["project"] and "project" not in target.options:
                 described["project"] = stored_project(resumed_id)
             if sweeps.trial is None:
                 alias = target.options.get("key") or options.get("generated_id")
-                kind, drop_in = "id" if target.id else "drop-in", _drop_in(target.rewind_to)
+                kind, drop_in = "id" if resumed_id else "drop-in", _drop_in(target.rewind_to)
                 with opening_for(kind, alias=alias, choices=choices_of(options), drop_in=drop_in):
                     run = _start({**described, **own, **target.options}, is_mirror)
                 warn_if_ignored(run, "wandb", choices_of(options))
