@@ -21,7 +21,7 @@ import { join } from 'node:path'
 import { openPlain } from '../base/files.ts'
 import { ASSET_BYTES_MAX, ASSET_CHUNK_BYTES } from './limits.ts'
 import { temporaryPath } from '../base/temporary.ts'
-import { createFile, ensureStore, modesOf } from './store/sharing.ts'
+import { ensureStore, modesOf, setContentMode } from './store/sharing.ts'
 import { isIntact, markUsed, removeStamp, type Content } from './store/usage.ts'
 
 export type { Content }
@@ -66,12 +66,13 @@ export interface Reading {
 export function keep(parent: string, source: string | Uint8Array, reading?: Reading): Content {
   const store = makeStore(parent)
   const unfinished = temporaryPath(`${store}/`)
-  const out = createFile(unfinished, modesOf(store).content)
+  const out = openSync(unfinished, 'wx', modesOf(store).content)
   try {
     const content = hashed(source, (bytes) => writeAll(out, bytes), reading)
     // Equal bytes are there already.
     if (renew(parent, content, reading?.onBytes)) unlinkSync(unfinished)
     else {
+      setContentMode(unfinished, contentPath(parent, content))
       fsyncSync(out)
       renameSync(unfinished, contentPath(parent, content))
       syncDirectory(store)

@@ -23,6 +23,9 @@ function share(mode: number): void {
   chmodSync(place.dir, mode)
 }
 
+const umasks = new Map<number, string>()
+afterEach(() => umasks.clear())
+
 function as(uid: number, ...args: string[]) {
   const home = join(place.root, `home-${uid}`)
   mkdirSync(home, { recursive: true })
@@ -32,7 +35,7 @@ function as(uid: number, ...args: string[]) {
   const env = { ...envOf(place), HOME: home, RANKZERO_LOCK_DIR: '', RANKZERO_SHM_DIR: `${place.shm}/${uid}` }
   return place.run([
     '/usr/bin/setpriv', '--reuid', `${uid}`, '--regid', `${uid}`, ...groups,
-    '/bin/sh', '-c', 'umask 022; exec "$@"', 'sh', ...command,
+    '/bin/sh', '-c', `umask ${umasks.get(uid) ?? '022'}; exec "$@"`, 'sh', ...command,
   ], env, home)
 }
 
@@ -67,6 +70,22 @@ it('both users log, use, get, move aliases and remove the versions of the other'
   expect(laidOut.filter((path) => path.endsWith('head'))).toEqual([])
   expect((await as(OUTSIDER, '/bin/ls', join(place.dir, '.assets'))).stderr).toContain('Permission denied')
   for (const run of place.runs()) expect(statSync(join(place.dir, run, 'endpoint.json')).mode & 0o77).toBe(0)
+}, 180_000)
+
+it('contents keep to the umask of their writer, until another user logs the same bytes', async () => {
+  share(0o2775)
+  const store = join(place.dir, '.assets')
+  const readable = (): string[] => readdirSync(store)
+    .filter((name) => /^[0-9a-f]{64}$/.test(name) && (statSync(join(store, name)).mode & 0o044) !== 0)
+    .map((name) => readFileSync(join(store, name), 'latin1').slice(0, 14)).sort()
+  const train = script(place, TRAIN.replace('run.use("net:1")', 'run.use("net")'))
+  for (const uid of [ALICE, BOB]) umasks.set(uid, '077')
+  expect(await as(ALICE, 'run', '--', PYTHON, train)).toMatchObject({ stdout: `net:1\n${ALICE}\n` })
+  expect(readable()).toEqual([])
+  expect(await as(BOB, 'run', '--', PYTHON, train)).toMatchObject({ stdout: `net:2\n${BOB}\n` })
+  expect(readable()).toEqual(['\0'.repeat(14), 'equal asset', 'equal for both'])
+  expect(await as(ALICE, 'artifacts', 'get', 'net:1', '--out', 'got')).toMatchObject({ code: 0 })
+  expect((await as(BOB, 'artifacts', 'get', 'net:1', '--out', 'got')).stderr).toContain('permission denied')
 }, 180_000)
 
 const ASSET = `import os; from rankzero._media.assets import keep; keep(os.environ["RANKZERO_DIR"], b"bytes")`

@@ -1,10 +1,10 @@
 /** Stores the files that other nodes send in FILE frames. */
 import { createHash, type Hash } from 'node:crypto'
 import { constants, rmSync, writeFileSync } from 'node:fs'
-import { appendFile, chmod, rename } from 'node:fs/promises'
+import { appendFile, rename } from 'node:fs/promises'
 import { contentPath, isThere, makeStore, storeOf } from '../../artifact/index.ts'
 import { ASSET_BYTES_MAX } from '../../artifact/limits.ts'
-import { modesOf } from '../../artifact/store/sharing.ts'
+import { modesOf, setContentMode } from '../../artifact/store/sharing.ts'
 import { messageOf } from '../../base/errors.ts'
 import { removeAbandoned, temporaryPath } from '../../base/temporary.ts'
 import type { Bodies } from '../../wire/index.ts'
@@ -65,7 +65,7 @@ export class FileReceiver {
       hash: createHash('sha256'),
       offset,
     }
-    if (offset === 0) writeFileSync(draft.path, '', { mode: 0o600 })
+    if (offset === 0) writeFileSync(draft.path, '', { mode: modesOf(store).content | 0o200 })
     this.#drafts.set(sha256, draft)
     draft.hash.update(data)
     draft.offset += data.length
@@ -74,7 +74,7 @@ export class FileReceiver {
     await appendFile(draft.path, data, { flag, flush: draft.offset >= size })
     if (draft.offset < size) return false
     if (draft.hash.digest('hex') !== sha256) throw new Error('its content does not match its digest')
-    await chmod(draft.path, modesOf(store).content)
+    setContentMode(draft.path, contentPath(this.#parent, { sha256, size }))
     await rename(draft.path, contentPath(this.#parent, { sha256, size }))
     return this.#drafts.delete(sha256)
   }

@@ -7,7 +7,7 @@ import { closeSync, fsyncSync, openSync } from 'node:fs'
 import { open, readFile, rename, rm } from 'node:fs/promises'
 import { temporaryPath } from '../../base/temporary.ts'
 import { contentPath, makeStore, renew, type Content } from '../index.ts'
-import { modesOf } from './sharing.ts'
+import { modesOf, setContentMode } from './sharing.ts'
 
 /** In order. Nothing of it is to be larger than memory has room for, all together. @throws as keep. */
 export async function keepSmall(parent: string, paths: readonly string[]): Promise<Content[]> {
@@ -30,11 +30,10 @@ async function keepOne(parent: string, store: string, path: string, mode: number
   if (renew(parent, content)) return content
   const unfinished = temporaryPath(`${store}/`)
   try {
-    const out = await open(unfinished, 'wx', 0o600)
+    const out = await open(unfinished, 'wx', mode)
     try {
       await out.writeFile(bytes)
-      // Some file systems have fixed modes.
-      if (mode !== 0o600) await out.chmod(mode).catch(() => {})
+      if (mode !== 0o600) setContentMode(unfinished, contentPath(parent, content))
       await out.sync()
     } finally {
       await out.close()

@@ -2,16 +2,17 @@
  * Permissions of a store that several Unix users share. rankzero/_base/store.py has the same rules.
  *
  * A new store is open to those who may write to the runs directory, and otherwise private. After that the
- * mode of the store decides the modes of its files, not the umask: one user's strict umask must not lock the
- * others out of the registry or of content that they logged too.
+ * mode of the store decides the modes of its files, so that one user's strict umask does not lock the others
+ * out of the registry. Contents also keep to their writer's umask, until another user logs the same bytes.
  */
 import {
   accessSync, chmodSync, chownSync, closeSync, constants, existsSync, fchmodSync, lstatSync, mkdirSync,
-  openSync, statSync, type Stats,
+  openSync, rmSync, statSync, type Stats,
 } from 'node:fs'
 import { dirname } from 'node:path'
 import { errnoOf } from '../../base/errors.ts'
 import { whyNotOurs } from '../../base/files.ts'
+import { temporaryPath } from '../../base/temporary.ts'
 
 const [SETGID, STICKY, GROUP_WRITE, OTHER_WRITE] = [0o2000, 0o1000, 0o020, 0o002]
 
@@ -27,7 +28,7 @@ export interface Modes {
   directory: number
   /** Of files that are changed in place, such as the registry. */
   file: number
-  /** Of contents, which are replaced but never changed. */
+  /** The most that contents get. They are replaced, but never changed. */
   content: number
 }
 
@@ -37,6 +38,31 @@ export function modesOf(store: string): Modes {
   if (writers === 0) return { group, directory: 0o700, file: 0o600, content: 0o600 }
   const directory = 0o700 | writers
   return { group, directory: directory | SETGID, file: directory & 0o666, content: directory & 0o444 }
+}
+
+/**
+ * Gives a new content its mode, before it is renamed to `path`.
+ * @param draft It has been created under its writer's umask.
+ */
+export function setContentMode(draft: string, path: string): void {
+  const replaced = lstatSync(path, { throwIfNoEntry: false })
+  const { mode, uid } = statSync(draft)
+  // Whoever could read the content that it replaces must still be able to.
+  const earlier = replaced === undefined ? 0 : replaced.uid === uid ? replaced.mode : 0o044
+  const wanted = modesOf(dirname(path)).content & (0o600 | mode | earlier)
+  if (wanted !== (mode & 0o777)) setMode(() => chmodSync(draft, wanted))
+}
+
+/** The mode of the copies in a snapshot: that of shared files, for those whom the umask lets read. */
+export function copyModeOf(directory: string): number {
+  const { file } = modesOf(directory)
+  if (file === 0o600) return file
+  // Reading the umask would change it for a moment, also for other threads.
+  const probe = temporaryPath(`${directory}/`)
+  closeSync(openSync(probe, 'wx', file))
+  const readers = statSync(probe).mode & 0o044
+  rmSync(probe)
+  return file & (0o600 | readers | readers >> 1)
 }
 
 /** Creates the store if it is missing. @throws Error if it cannot be created, or must not be used. */

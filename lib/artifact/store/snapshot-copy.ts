@@ -16,7 +16,7 @@ import {
   ASSET_CHUNK_BYTES, SNAPSHOT_CHECK_BYTES, SNAPSHOT_POLL_MS, SNAPSHOT_RESERVE_BYTES, SNAPSHOT_STALL_MS,
 } from '../limits.ts'
 import type { InventoryFile } from '../../record/artifact.ts'
-import { createFile, modesOf } from './sharing.ts'
+import { copyModeOf, createFile } from './sharing.ts'
 
 export interface Source { file: string; facts: BigIntStats; entry: InventoryFile }
 
@@ -82,7 +82,7 @@ class Copier {
   constructor(sources: readonly Source[], directory: string) {
     this.#sources = sources
     this.#snapshots = dirname(directory)
-    this.#mode = modesOf(directory).file
+    this.#mode = copyModeOf(directory)
     this.#reserve = Math.min(SNAPSHOT_RESERVE_BYTES, sources.reduce((sum, { entry }) => sum + entry.size, 0))
   }
 

@@ -6,7 +6,7 @@
  */
 import { createHash } from 'node:crypto'
 import {
-  chmodSync, closeSync, linkSync, openSync, readFileSync, readSync, renameSync, rmSync, utimesSync,
+  closeSync, linkSync, openSync, readFileSync, readSync, renameSync, rmSync, utimesSync,
 } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -15,7 +15,7 @@ import { ARTIFACT_SMALL_BYTES, ASSET_CHUNK_BYTES } from '../limits.ts'
 import type { Inventory, InventoryFile } from '../../record/artifact.ts'
 import { replaceFile, temporaryPath } from '../../base/temporary.ts'
 import { contentPath, keep, renew, storeOf, type Content } from '../index.ts'
-import { modesOf } from './sharing.ts'
+import { modesOf, setContentMode } from './sharing.ts'
 import { keyOf } from './snapshot-copy.ts'
 import { INVENTORY, snapshotsOf } from '../snapshot.ts'
 
@@ -99,7 +99,7 @@ function linkIntoStore(parent: string, { file, content }: Copy, onBytes: OnBytes
   try {
     // gc spares content by its time, and a snapshot can wait for days.
     utimesSync(file, new Date(), new Date())
-    chmodSync(file, modesOf(storeOf(parent)).content)
+    setContentMode(file, contentPath(parent, content))
     linkSync(file, temporary)
   } catch {
     // The snapshot belongs to another user, or the file system has no hard links.

@@ -7,3 +7,4 @@ function noStore(): never {
 }
 
 export { noStore as createFile, noStore as ensureFile, noStore as ensureStore, noStore as makeDirectories }
+export { noStore as copyModeOf, noStore as setContentMode }

@@ -31,9 +31,19 @@ def make_store(directory: str) -> str:
 
 
 def content_mode(store: str) -> int:
-    """The permissions of a content file in this store."""
+    """The most permissions that a content file in this store gets."""
     writers = _writers(os.stat(store).st_mode)
     return (0o700 | writers) & 0o444 if writers else 0o600
+
+
+def set_content_mode(draft: int, path: str) -> None:
+    """`draft`: a new content that was created under the umask, and is about to be renamed to `path`."""
+    facts, earlier = os.fstat(draft), 0
+    with suppress(FileNotFoundError):
+        replaced = os.lstat(path)
+        earlier = replaced.st_mode if replaced.st_uid == facts.st_uid else 0o044
+    with suppress(OSError):  # Some file systems have fixed modes.
+        os.fchmod(draft, content_mode(os.path.dirname(path)) & (0o600 | facts.st_mode | earlier))
 
 
 def _writers(mode: int) -> int:

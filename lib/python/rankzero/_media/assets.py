@@ -15,7 +15,7 @@ from .._base.limits import (
     ASSET_BYTES_MAX, ASSET_CHUNK_BYTES, ASSET_TYPE_CHARS_MAX, ASSET_URI_CHARS_MAX, NAME_CODEPOINTS_MAX,
     RECORD_BYTES_MAX, TAGS_MAX,
 )
-from .._base.store import content_mode, make_store
+from .._base.store import content_mode, make_store, set_content_mode
 from .._base.texts import as_utf8
 from .._base.values import plain, step_of
 
@@ -104,15 +104,14 @@ def keep(directory: str, source: Any) -> Content:
     """Stores the bytes of a file (its path), or these. Takes as long as a copy does."""
     store = make_store(directory)
     unfinished = os.path.join(store, ".%d-%s" % (os.getpid(), os.urandom(8).hex()))
-    out = os.open(unfinished, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
+    out = os.open(unfinished, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, content_mode(store))
     try:
         content = _hashed(source, lambda data: _write_all(out, data))
         final = os.path.join(store, content["sha256"])
         if _renew(final, content):
             os.unlink(unfinished)  # Equal bytes are there already.
         else:
-            with suppress(OSError):  # Some file systems have fixed modes.
-                os.fchmod(out, content_mode(store))
+            set_content_mode(out, final)
             os.fsync(out)
             os.rename(unfinished, final)
             _sync_directory(store)

@@ -38,13 +38,14 @@ def stamp_of(facts: os.stat_result) -> str:
 
 
 def create_file(path: str) -> None:
-    """Creates an empty file for those who may write to its directory, whatever the umask."""
+    """Creates an empty file for those who may write to its directory, and whom the umask lets read."""
     shared = os.stat(os.path.dirname(path)).st_mode
     mode = 0o600 | (0o060 if shared & 0o020 else 0) | (0o006 if shared & 0o002 else 0)
     os.close(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode))
     if mode != 0o600:
         with suppress(OSError):  # Some file systems have fixed modes.
-            os.chmod(path, mode)
+            readers = os.stat(path).st_mode & 0o044
+            os.chmod(path, mode & (0o600 | readers | readers >> 1))
 
 
 def copy_files(sources: Sequence[Source], directory: str, sharded: bool) -> List[Entry]:
