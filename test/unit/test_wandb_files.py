@@ -2,10 +2,11 @@
 
 import hashlib
 import os
+import sys
 import time
 from glob import glob
 from pathlib import Path
-from unittest import mock
+from unittest import mock, skipUnless
 
 from rankzero import wandb
 from rankzero._base import messages
@@ -34,6 +35,7 @@ class FilesTest(DropInTest):
         self.use(mock.patch.multiple(wandb, run=None, config={}, summary={}))
         self.use(mock.patch.object(os, "fsync"))
         self.use(mock.patch.dict(files.restored, clear=True))
+        self.use(mock.patch.object(live_files, "LIVE_RECHECK_S", 0))
         self.start_thread = self.use(mock.patch.object(live_files.LiveFiles, "start"))
         self.addCleanup(wandb.teardown)
         self.run = wandb.init()
@@ -52,19 +54,67 @@ class FilesTest(DropInTest):
 
 
 class LiveTest(FilesTest):
-    def test_a_file_is_stored_once_it_has_stopped_changing(self):
+    def test_a_file_that_changes_between_all_polls_is_stored_at_each(self):
         write("a", "0")
         self.assertEqual(wandb.save("./a"), ["./a"])
-        for text in ("half", "1"):
+        for text in "12":
             write("a", text)
             self.poll()
-        self.assertEqual(self.stored(), [("a", "0")])
         self.poll(3)
-        self.assertEqual(self.stored(), [("a", "0"), ("a", "1")])
-        write("a", "2")
+        write("a", "3")
         wandb.finish()
-        self.assertEqual(self.stored(), [("a", "0"), ("a", "1"), ("a", "2")])
+        self.assertEqual(self.stored(), [("a", text) for text in "0123"])
         self.assertEqual(self.stderr(), "")
+
+    def test_a_file_that_is_never_quiet_is_stored_unless_it_keeps_growing(self):
+        for name, later, expected in [("replaced", "2", ["0", "2"]), ("growing", "1 and more", ["0"])]:
+            with self.subTest(name):
+                write(name, "0")
+                wandb.save(name)
+                write(name, "1")
+                with mock.patch.object(time, "sleep", lambda _, name=name, text=later: write(name, text)):
+                    self.poll()
+                self.assertEqual([text for each, text in self.stored() if each == name], expected)
+
+    @skipUnless(sys.platform == "linux", "needs /proc")
+    def test_an_open_file_is_stored_only_if_it_has_grown_by_appending(self):
+        for mode, text, is_stored in [("w", "epoch 2, half", False), ("w", "e", False), ("a", "+", True)]:
+            with self.subTest(mode=mode, text=text):
+                name = mode + str(len(text))
+                write(name, "epoch 1")
+                wandb.save(name)
+                with open(name, mode) as file, open(name):
+                    for _ in range(2):
+                        file.write(text)
+                        file.flush()
+                        self.poll()
+                    stored = [each for one, each in self.stored() if one == name]
+                    self.assertEqual(
+                        stored, ["epoch 1", "epoch 1+", "epoch 1++"] if is_stored else ["epoch 1"]
+                    )
+                    file.close()
+                    self.poll()
+                self.assertEqual(self.stored()[-1], (name, Path(name).read_text()))
+
+    def test_save_and_the_end_store_an_open_file(self):
+        with open("a", "wb", buffering=0) as file:
+            file.write(b"1")
+            wandb.save("a")
+            file.seek(0)
+            file.write(b"22")
+            wandb.finish()
+        self.assertEqual(self.stored(), [("a", "1"), ("a", "22")])
+
+    def test_patterns_match_the_files_of_the_script_beside_those_of_rankzero(self):
+        own = ["runs/20270102-134503.121-7e0e25/status.json", "runs/.artifacts/net/1/a.json"]
+        theirs = ["out/a.json", "runs/model.json", "runs/.hydra/a.json"]
+        for path in own + theirs:
+            os.makedirs(os.path.dirname(path), exist_ok=True)
+            write(path, "{}")
+        os.symlink("runs", "link")
+        patterns = ("**/*.json", "runs/.*/**/*.json")
+        found = [path for pattern in patterns for path in wandb.save(pattern)]
+        self.assertEqual(sorted(found), sorted([*theirs, "link/model.json"]))
 
     def test_other_policies_store_at_once_and_at_the_end(self):
         tap = mock.Mock(_files=self.run)
@@ -101,15 +151,14 @@ class LiveTest(FilesTest):
                     return original(*args)
 
                 with mock.patch.object(module, name, interfering):
-                    self.poll(2)
+                    self.poll()
                 self.assertEqual((self.stored(), self.stderr()), ([], ""))
 
     def test_a_slow_copy_does_not_follow_a_newer_save(self):
         wandb.save("a")
         write("a", "old")
-        self.poll()
         old = live_files.version_of("a")
-        answers = iter([old, old])
+        answers = iter([old, old, old])
 
         def version_of(_):
             version = next(answers)
@@ -145,6 +194,7 @@ class StorageTest(FilesTest):
             return {"name": path, "type": "asset", "step": None, "size": size, "sha256": "0" * 64}
 
         fakes = {"version_of": version_of, "asset_body": asset_body, "is_too_large": lambda _: False}
+        fakes["open_for_writing"] = lambda _: set()
         live = live_files.LiveFiles(self.run._ours, lambda: {one: one for one in paths(clock[0])}, {})
         with mock.patch.multiple(live_files, **fakes):
             for second in range(start, seconds, 10):

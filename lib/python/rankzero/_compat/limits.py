@@ -6,6 +6,10 @@ WANDB_SUMMARY_BATCH_VALUES = 2048
 """Values of `wandb.log()` that are aggregated at once: about 100 kB, and a pause of well under 1 ms."""
 LIVE_POLL_S = 10
 """The patterns of `wandb.save()` are checked this often."""
+LIVE_RECHECK_S = 1
+"""A changed file is checked again after this time, to see whether a writer is still adding to it."""
+LIVE_SAMPLE_BYTES = 64 * 1024
+"""A file has grown by appending if this much of each end of its stored version is unchanged."""
 LIVE_BYTES_PER_INTERVAL_S = 128 * 1024
 """A live file's interval grows by 1 s for this many copied bytes, so storage grows with the root of time."""
 TENSORBOARD_RESTART_TAGS = 8

@@ -1,6 +1,7 @@
 """The files of a wandb run: its directory, saved files and code are assets, and artifacts get versions."""
 
 import os
+import re
 import time
 from contextlib import suppress
 from glob import escape, glob
@@ -12,6 +13,7 @@ from ...types import Run as OurRun
 from ...types import SilentRun
 from ..large_files import is_too_large, log_copy, log_reference
 from ..shims import missing, say_once
+from ..staging import runs_directory
 from . import artifacts
 from .draft import Artifact as Artifact
 from .live_files import LiveFiles, Version, version_of
@@ -19,6 +21,12 @@ from .names import Error, util
 
 BACKUP_SUFFIX = ".rankzero-backup"
 """Of a local file that `restore()` has replaced. No pattern matches it."""
+
+OWN_ENTRY = re.compile(
+    r"\d{8}-\d{6}(\.\d{3})?-[0-9a-f]{6}"
+    r"|\.(resume-\d+|staging-.*|assets|artifacts|large|sweeps|mlflow|experiments|pending|meet)"
+)
+"""rankzero's entries of a runs directory. The script's files may be beside them, as with `--dir .`."""
 
 restored: Dict[str, int] = {}
 """The modification time of each copy that `restore()` has made, in ns."""
@@ -35,11 +43,18 @@ class Pattern(NamedTuple):
     """The working directory of the call, which the script may leave."""
     base_path: Optional[str]
 
-    def matches(self) -> List[str]:
-        """As `glob` would return them in `directory`."""
+    def matches(self, runs: str) -> List[str]:
+        """As `glob` would return them in `directory`, without rankzero's files in the runs directory."""
         prefix = "" if os.path.isabs(self.text) else os.path.join(self.directory, "")
         found = filter(os.path.isfile, glob(escape(prefix) + self.text, recursive=True))
-        return [path[len(prefix) :] for path in found if not path.endswith(BACKUP_SUFFIX)]
+        paths = [path for path in found if not path.endswith(BACKUP_SUFFIX)]
+        own = {folder for folder in set(map(os.path.dirname, paths)) if _is_own(folder, runs)}
+        return [path[len(prefix) :] for path in paths if os.path.dirname(path) not in own]
+
+
+def _is_own(folder: str, runs: str) -> bool:
+    entry = os.path.relpath(os.path.realpath(folder), os.path.realpath(runs)).split(os.sep)[0]
+    return OWN_ENTRY.fullmatch(entry) is not None
 
 
 class SavedFiles:
@@ -48,6 +63,7 @@ class SavedFiles:
     def __init__(self, ours: OurRun, folder: str) -> None:
         self._ours = ours
         self._folder = folder
+        self._runs = os.path.abspath(runs_directory(ours))
         self._patterns: Dict[Pattern, bool] = {}
         """Whether each is live."""
         self._kept: Dict[str, Version] = {}
@@ -68,7 +84,7 @@ class SavedFiles:
         self._patterns[pattern] = policy not in ("now", "end")
         if self._patterns[pattern] and not isinstance(self._ours, SilentRun):
             self._live.start()
-        matches = pattern.matches()
+        matches = pattern.matches(self._runs)
         self._keep_all(self._names(pattern, matches))
         return matches
 
@@ -86,7 +102,7 @@ class SavedFiles:
     def _live_matches(self) -> Dict[str, str]:
         found: Dict[str, str] = {}
         for pattern, is_live in self._patterns.copy().items():
-            found.update(self._names(pattern, pattern.matches()) if is_live else {})
+            found.update(self._names(pattern, pattern.matches(self._runs)) if is_live else {})
         return {path: name for path, name in found.items() if not is_restored(path)}
 
     def _keep_all(self, names: Dict[str, str]) -> None:
@@ -95,7 +111,7 @@ class SavedFiles:
             if version is None or self._kept.get(path) == version:
                 continue
             # First, so that a background copy that is in progress gives way.
-            self._kept[path] = version
+            self._live.note_stored(path, version)
             if is_too_large(path):
                 log_reference(self._ours, path, name)
             else:
@@ -104,7 +120,7 @@ class SavedFiles:
     def _keep_rest(self) -> None:
         self._live.is_stopped = True
         for pattern in list(self._patterns):
-            self._keep_all(self._names(pattern, pattern.matches()))
+            self._keep_all(self._names(pattern, pattern.matches(self._runs)))
         # A restored copy would take the place of a newer version that was saved from another directory.
         own = (path for path in files_below(self._folder) if os.path.isfile(path) and not is_restored(path))
         self._keep_all(

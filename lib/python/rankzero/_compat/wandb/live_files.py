@@ -11,8 +11,9 @@ from ..._logger.worker_run import WorkerRun
 from ..._media.assets import FileChangedError, asset_body
 from ...types import Run
 from ..large_files import is_too_large, log_reference
-from ..limits import LIVE_BYTES_PER_INTERVAL_S, LIVE_POLL_S
+from ..limits import LIVE_BYTES_PER_INTERVAL_S, LIVE_POLL_S, LIVE_RECHECK_S
 from ..shims import say_once
+from .open_files import Prefix, open_for_writing, prefix_of
 
 Version = Tuple[int, int, int]
 """The modification time, size and inode of a file."""
@@ -40,8 +41,8 @@ class LiveFiles:
         self._run = run
         self._matches = matches
         self._stored = stored
-        self._seen: Dict[str, Tuple[Version, float]] = {}
-        """The version of each file, and when it was first seen."""
+        self._prefixes: Dict[str, Optional[Prefix]] = {}
+        """Of the stored version of each file."""
         self._copied_bytes: Dict[str, int] = {}
         self._due_at: Dict[str, float] = {}
         self._new_files_due_at = 0.0
@@ -58,6 +59,10 @@ class LiveFiles:
         except RuntimeError as error:
             _warn("save()", error)
 
+    def note_stored(self, path: str, version: Version) -> None:
+        self._stored[path] = version
+        self._prefixes[path] = prefix_of(path, version[1])
+
     def _watch(self) -> None:
         while True:
             time.sleep(LIVE_POLL_S - time.time() % LIVE_POLL_S)
@@ -69,29 +74,40 @@ class LiveFiles:
                 _warn("save()", error)
 
     def poll(self, now: float) -> None:
-        """Copies the changed files that are due, and that the previous poll found as they are now."""
-        names, before = self._matches(), self._seen
+        """Copies the changed files that are due and complete, and the logs that have grown."""
+        names = self._matches()
         versions = {path: version for path in names for version in [version_of(path)] if version}
-        self._seen = {
-            path: before[path] if path in before and before[path][0] == version else (version, now)
+        due = {
+            path: version
             for path, version in versions.items()
+            if self._stored.get(path) != version and now >= self._due_at.get(path, self._new_files_due_at)
         }
+        if due:
+            time.sleep(LIVE_RECHECK_S)
+        # Before the search for writers: a file that is opened later will have changed when its copy ends.
+        current = {path: version for path in due for version in [version_of(path)] if version}
+        unfinished = open_for_writing(current)
         has_new = False
-        for path, (version, since) in self._seen.items():
-            is_quiet = now - since >= LIVE_POLL_S / 2
-            is_due = now >= self._due_at.get(path, self._new_files_due_at)
-            if is_quiet and is_due and self._stored.get(path) != version and not self.is_stopped:
+        for path, version in current.items():
+            # A writer on another node shows only by this.
+            is_growing = version[2] == due[path][2] and version[1] > due[path][1]
+            is_log = self._is_appended(path, version)
+            is_complete = is_log or not (is_growing or path in unfinished)
+            if is_complete and self._stored.get(path) != version and not self.is_stopped:
                 has_new = has_new or path not in self._due_at
-                self._copied_bytes[path] = self._copied_bytes.get(path, 0) + self._copy(
-                    path, names[path], version
-                )
+                cost = self._copy(path, names[path], version, is_log)
+                self._copied_bytes[path] = self._copied_bytes.get(path, 0) + cost
                 self._due_at[path] = _next_copy_at(now, self._copied_bytes[path])
         if has_new:
             # Checkpoints that rotate under new names are one file that is rewritten.
             removed = sum(size for path, size in self._copied_bytes.items() if path not in versions)
             self._new_files_due_at = _next_copy_at(now, removed)
 
-    def _copy(self, path: str, name: str, version: Version) -> int:
+    def _is_appended(self, path: str, version: Version) -> bool:
+        stored = self._prefixes.get(path)
+        return stored is not None and stored.size < version[1] and stored == prefix_of(path, stored.size)
+
+    def _copy(self, path: str, name: str, version: Version, is_log: bool) -> int:
         """Returns the bytes that it has cost."""
         run = self._run._opened() if isinstance(self._run, ChildRun) else self._run
         if not isinstance(run, WorkerRun):
@@ -99,7 +115,7 @@ class LiveFiles:
         earlier = self._stored.get(path)
         try:
             if is_too_large(path):
-                self._stored[path] = version
+                self.note_stored(path, version)
                 log_reference(run, path, name)
                 return 0
             body = asset_body(run._dir, path, name, "asset", None, None)
@@ -108,12 +124,14 @@ class LiveFiles:
         except (OSError, ValueError) as error:
             _warn(name, error)
             return version[1]
-        if version_of(path) == version:
+        # A log may have grown again while its copy was being stored.
+        if version_of(path) == version or (is_log and self._is_appended(path, version)):
+            prefix = prefix_of(path, version[1])
             with run._recorder.lock:
                 # The script may have saved a newer version meanwhile, which has to stay the last.
                 if self._stored.get(path) == earlier and run._recorder.is_open and not self.is_stopped:
                     run._attachments.record_asset(body, is_background=True)
-                    self._stored[path] = version
+                    self._stored[path], self._prefixes[path] = version, prefix
         return version[1]
 
 
