@@ -44,8 +44,10 @@ export function lookupIn<Item extends Named & { version: number }>(
 export interface Scope {
   name: string
   which: number | string
-  /** The projects to search. Empty if no project has the name. */
+  /** The projects to search. Empty if none of them has the name. */
   projects: readonly string[]
+  /** If the caller's project lacks the name, those that have it. */
+  others?: readonly string[]
 }
 
 /**
@@ -62,17 +64,26 @@ export function scopeOf(reference: string, lookup: Lookup<unknown>, caller?: str
     if (start === 0 ? projects.length === 0 : !projects.includes(named)) continue
     const { which } = parseReference(rest)
     if (start > 0) return { name, which, projects: [named] }
-    const isOwn = caller !== undefined && projects.includes(caller) && typeof which !== 'number'
-    return { name, which, projects: isOwn ? [caller] : projects }
+    if (caller === undefined || typeof which === 'number') return { name, which, projects }
+    if (projects.includes(caller)) return { name, which, projects: [caller] }
+    return { name, which, projects: [], others: projects }
   }
   return { ...parseReference(reference), projects: [] }
 }
 
-/** Null if there is no such version. @throws RankzeroError USAGE if it is malformed or ambiguous. */
+/**
+ * Null if there is no such version.
+ * @throws RankzeroError USAGE if it is malformed or ambiguous, or only other projects have the name.
+ */
 export function resolveReference<Found>(
   reference: string, lookup: Lookup<Found>, caller?: string,
 ): Found | null {
-  const { name, which, projects } = scopeOf(reference, lookup, caller)
+  const { name, which, projects, others } = scopeOf(reference, lookup, caller)
+  if (others !== undefined) {
+    const choices = others.toSorted().map((project) => `${project}/${reference}`).join(' or ')
+    throw new RankzeroError('USAGE', `the project ${caller} has no artifact ${JSON.stringify(name)}; `
+      + `to read that of another project, use ${choices}`, 'include the project in the reference')
+  }
   const matches = projects.toSorted()
     .map((project) => ({ project, found: lookup.find(project, name, which) }))
     .filter(({ found }) => found !== null)

@@ -27,14 +27,16 @@ function shared() {
   return { dir, registry, commit }
 }
 
-it("resolves a bare name in the caller's project, else in the only one that has it", () => {
+it("resolves a bare name in the caller's project, or without one in the only project that has it", () => {
   const { dir, registry, commit } = shared()
   commit('5', { project: '/Users/ann@lab:x', name: 'deep/data' })
   const numbers = (project: string | undefined, ...references: string[]): unknown[] =>
     references.map((reference) => registry.find(reference, project)?.version ?? null)
   expect(numbers('a', 'net', 'net:best', 'net:3', 'b/net', 'b/net:best', 'b/net:1'))
     .toEqual([2, 1, 3, 4, 3, null])
-  expect(numbers('b', 'net:latest', 'net:best', 'net:production', 'deep/data')).toEqual([4, 3, null, 1])
+  expect(numbers('b', 'net:latest', 'net:best', 'net:production')).toEqual([4, 3, null])
+  expect(() => registry.find('deep/data', 'b')).toThrow('use /Users/ann@lab:x/deep/data')
+  expect(numbers(undefined, 'deep/data')).toEqual([1])
   expect(numbers(undefined, 'net:2', 'net:production', '/Users/ann@lab:x/deep/data:1', 'c/net'))
     .toEqual([2, 1, 1, null])
   for (const project of [undefined, 'c']) {

@@ -46,6 +46,22 @@ os.unlink("net.pt")
   expect(stagedIn(place)).toEqual([])
 }, 60_000)
 
+it("wandb and comet_ml: another project's artifact needs that project's name", async () => {
+  await run(`import rankzero
+rankzero.init(project="vision").artifact("net", b"weights").wait(60)`)
+  const attempts = (start: string, get: string) => run(`import sys
+${start}
+for reference in ("net:latest", "vision/net:latest"):
+    try: print(bool(${get}(reference)))
+    except Exception as error: print(False); print(error, file=sys.stderr)`)
+  const wandb = await attempts('import rankzero.wandb as w; w.init(project="speech")', 'w.use_artifact')
+  const start = 'import rankzero.comet as c; experiment = c.Experiment(project_name="speech")'
+  const comet = await attempts(start, 'experiment.get_artifact')
+  for (const { stdout, stderr } of [wandb, comet]) {
+    expect([stdout, stderr]).toEqual(['False\nTrue\n', expect.stringContaining('use vision/net:latest')])
+  }
+}, 120_000)
+
 it('comet_ml: logs artifacts and models, and reads them back by version and alias', async () => {
   const { code, stderr } = await run(`
 import io, pathlib

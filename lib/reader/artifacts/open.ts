@@ -40,7 +40,7 @@ export function callerProject(sources: Sources): string | undefined {
   return origin.from === 'default' ? undefined : value ?? undefined
 }
 
-/** The versions of `[PROJECT/]NAME`; of every project that has the name, unless the caller's has it. */
+/** The versions of `[PROJECT/]NAME`. Without a project, those of every project that has the name. */
 export function versionsNamed(registry: Registry, reference: string, project?: string): Version[] {
   const { name, projects } = registry.scopeOf(reference, project)
   return registry.list({ name }).filter((version) => projects.includes(version.project))

@@ -1,4 +1,4 @@
-"""The project of a run, in which bare artifact names are looked up first."""
+"""The project of a run, to which bare artifact names belong."""
 from typing import Optional
 
 from ..types import Run, SilentRun

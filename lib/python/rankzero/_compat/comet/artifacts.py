@@ -5,7 +5,7 @@ import re
 import tempfile
 from contextlib import suppress
 from types import SimpleNamespace
-from typing import Any, Dict, List, Mapping, NamedTuple, Optional
+from typing import Any, Dict, List, Mapping, NamedTuple, Optional, Sequence
 
 from ..._media.convert import content_of
 from ...errors import RankzeroError
@@ -174,17 +174,25 @@ def get_artifact(run: Run, reference: str, version_or_alias: Optional[str]) -> L
     """`reference`: `[workspace/]name[:version_or_alias]`. Raises LookupError or CometException."""
     path, which = versions.split(reference)
     try:
-        version = find(run, path[-1], str(version_or_alias or which))
+        version = find(run, path, str(version_or_alias or which))
         run.use(version.id)
     except RankzeroError as error:
         raise CometException(str(error)) from error
     return LoggedArtifact(path[-1], version.facts["type"], version)
 
 
-def find(run: Run, name: str, which: str) -> versions.Version:
+def find(run: Run, path: Sequence[str], which: str) -> versions.Version:
+    """A prefix is a Comet workspace, unless a project of that name has the artifact."""
+    if len(path) > 1:
+        with suppress(LookupError):
+            return _find(run, path[-2], path[-1], which)
+    return _find(run, None, path[-1], which)
+
+
+def _find(run: Run, project: Optional[str], name: str, which: str) -> versions.Version:
     major = re.fullmatch(r"(\d+)\.0\.0", which)
     if major is None:
-        return versions.find(run, None, name, "latest" if which == "Latest" else which)
+        return versions.find(run, project, name, "latest" if which == "Latest" else which)
     with suppress(LookupError):
-        return versions.find(run, None, name, which)
-    return versions.find(run, None, name, int(major.group(1)) - 1)
+        return versions.find(run, project, name, which)
+    return versions.find(run, project, name, int(major.group(1)) - 1)

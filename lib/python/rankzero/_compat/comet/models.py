@@ -71,7 +71,7 @@ def _files_of(uri: str, scratch: str) -> Dict[str, str]:
         return {os.path.relpath(path, rest): path for path in files_below(rest)}
     if scheme == "registry":
         run = running._opened if running is not None else None
-        version = artifacts.find(run or SilentRun(0, 1, 0, ""), *[*name.split(":", 1), "latest"][:2])
+        version = artifacts.find(run or SilentRun(0, 1, 0, ""), *versions.split(rest))
     elif scheme != "experiment" or len(place) not in (1, 3):
         raise ValueError("Invalid model URI '%s'. Start it with file://, experiment:// or registry://." % uri)
     elif running is not None and name in running._models and place[-1] in (running.get_key(), running.name):
