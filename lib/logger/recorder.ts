@@ -253,7 +253,7 @@ export class Recorder {
         this.#shapes.bests.rewindTo(state)
         this.continueFrom(state, states)
       }
-      return this.#payload(Kind.resume, { state: text })
+      return this.#payload(Kind.resume, { state: text, awaits: 'value' })
     })
   }
 

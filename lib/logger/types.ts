@@ -434,9 +434,9 @@ export interface Run<Config extends object = Record<string, unknown>> {
    */
   stateDict(): StateDict
   /**
-   * Rewinds every metric, histogram and image of this role to the moment of a state. Calls without a step
-   * continue from there. A call on one rank is enough. A state of another run or role changes nothing, and
-   * prints one line.
+   * Rewinds every metric, histogram and image of this role to the moment of a state, once training
+   * continues with the next value of the run's most frequent metric. Calls without a step continue from the
+   * state. A call on one rank is enough. A state of another run or role changes nothing, and prints one line.
    * @param state What `stateDict()` returned, on any rank.
    */
   loadStateDict(state: StateDict): void

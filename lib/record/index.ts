@@ -107,8 +107,11 @@ export interface Bodies {
     /** From an integration, for an exact name. Any `reduce` that matches the name takes precedence. */
     defaultReduce?: Reduce
   }
-  /** `rule`: absent in records of earlier versions, which are read as before (legacy-axes.ts). */
-  resume: { step: number; metrics?: string[]; rule?: 2 } | { state: string }
+  /**
+   * `rule` and `awaits` are absent in records of earlier versions, which are read as before. A state applies
+   * at the process's next optimizer step (`isTraining`) or, with `value`, at the most frequent metric.
+   */
+  resume: { step: number; metrics?: string[]; rule?: 2 } | { state: string; awaits?: 'update' | 'value' }
   /**
    * `pending`: steps and names of calls that precede the moment and are written later. If a state has several
    * records, the last one is its moment.
@@ -143,6 +146,8 @@ export interface Bodies {
     keepsRepeats?: true
     /** The process waits to read what it has logged. */
     isReading?: true
+    /** The process has made an optimizer step since it loaded a state. */
+    isTraining?: true
     /** The Comet drop-in adds fields that begin with `comet` (docs/contributing/backends.md). */
     [field: `comet${string}`]: unknown
   }

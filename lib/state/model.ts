@@ -410,6 +410,8 @@ export interface Call {
    */
   rule: 'explicit' | 'bare' | 'state' | 'legacy'
   state: RunState | null
+  /** What it waits for, as in its record. Absent if it applies at once. */
+  awaits?: 'update' | 'value'
 }
 
 /** The steps at which one process logged one shape in one pass. */
@@ -454,7 +456,7 @@ export class Presence {
 }
 
 /** The calls with which the ranks of a launch go back once. `time` is that of the latest. */
-export interface Rewind extends Omit<Call, 'seq'> {
+export interface Rewind extends Omit<Call, 'seq' | 'awaits'> {
   launch: Launch
   firstTime: number
   /** The seq of each process's call. */

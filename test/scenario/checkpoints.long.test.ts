@@ -167,6 +167,19 @@ train(10)`)
     expect(rates.slice(0, 18)).toEqual(Array(18).fill(0.5))
   })
 
+  it('a loaded state rewinds at the next optimizer step, and not for an evaluation', async () => {
+    const evaluated = await run(`for step in range(6):
+    run.log({"loss": 1}, step=step)
+    train(1)
+    if step == 2: torch.save(run.state_dict(), "best.pt")
+run.load_state_dict(torch.load("best.pt"))
+run.log({"loss": 1}, step=2)`)
+    expect(stepsOf('loss'), evaluated.stderr).toEqual([0, 1, 2, 3, 4, 5])
+    const resumed = 'run.load_state_dict(torch.load("best.pt"))\nrun.log({"loss": 2}, step=3)\ntrain(1)'
+    await run(resumed, '--resume', 'must')
+    expect(place.rows('k', '--metric', 'loss').map(({ value }) => value)).toEqual([1, 1, 1, 2])
+  })
+
   it('a state survives weights_only=True; after a resume without one, findings have no step', async () => {
     await run(`train(10)
 torch.save({"run": run.state_dict()}, "last.pt")

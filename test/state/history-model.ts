@@ -84,7 +84,7 @@ export class Job {
   load(checkpoint: Checkpoint, stateOf: (rank: number) => string | undefined): this {
     for (const one of this.ranks) {
       const state = stateOf(one.origin.rank)
-      if (state !== undefined) this.at(one).load(state)
+      if (state !== undefined) this.at(one).load(state, 'value')
     }
     return this.goTo(checkpoint)
   }

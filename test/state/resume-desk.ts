@@ -40,17 +40,18 @@ export class Trainer extends Sender {
   }
 
   /** `state_dict()`. */
-  save(step: number | null = null, pending: [number, string[]][] = [], updates?: number): string {
+  save(step: number | null = null, pending: [number, string[]][] = [], updates?: number, rank?: number): string {
     const { instance, meeting, jobRole: role = 'default' } = this.origin
     const [ordinal, time] = [this.saves++, ++this.time]
     const who = { instance: instance.slice(0, 16), job: meeting.slice(0, 8), run: null, role }
-    const state = formatState({ ...who, ordinal, time, step, optimizerSteps: null })
+    const state = formatState({ ...who, ordinal, time, step, optimizerSteps: null, ...(rank && { rank }) })
     this.say(Kind.checkpoint, { state, pending, updates }, time)
     return state
   }
 
-  load(state: string): this {
-    return this.say(Kind.resume, { state }, ++this.time)
+  /** Without `awaits`, it applies at once, as the record of an earlier version does. */
+  load(state: string, awaits?: 'update' | 'value'): this {
+    return this.say(Kind.resume, { state, awaits }, ++this.time)
   }
 }
 

@@ -130,7 +130,9 @@ function called(
   const metrics = Array.isArray(body['metrics']) ? body['metrics'].map(String) : null
   const ofStep = body['rule'] === undefined ? 'legacy' : metrics === null && step > 0 ? 'bare' : 'explicit'
   const rule = state === null ? ofStep : 'state'
-  changes.calls.push({ seq, time, step, metrics, state, rule, pass: member.turns.length })
+  const call: Call = { seq, time, step, metrics, state, rule, pass: member.turns.length }
+  const { awaits } = body
+  changes.calls.push(awaits === 'update' || awaits === 'value' ? { ...call, awaits } : call)
 }
 
 function turn(member: Member, next: Turn): void {

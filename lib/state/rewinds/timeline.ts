@@ -5,6 +5,7 @@
  * of each family, the rewinds that need a note, and which rows a rewind has changed.
  * Invariant: it keeps no values, and nothing for each step.
  */
+import { present } from '../../base/assert.ts'
 import { least } from '../../base/extremes.ts'
 import { stateId } from '../../record/run-state.ts'
 import { Launches, precedes } from '../membership/launches.ts'
@@ -15,6 +16,8 @@ import { launchOf, rankOf } from '../model.ts'
 import type { Call, Family, Launch, Member, Rewind, Stretch } from '../model.ts'
 import type { Batch, Cut, CutBody } from '../types.ts'
 import { cutsOf, firstChange, inForce, matcherOf, NO_CUT, resolvedOf, rollbackLimit } from './cuts.ts'
+import { continuesIn, hasContinued, mostFrequentMetric } from './deferred-loads.ts'
+import type { DeferredLoads, Records } from './deferred-loads.ts'
 import { follow, movePresence, type ShapedGroup } from './passes.ts'
 import { abandons, firstCallOf, hasLoadedBefore, isSameCall } from './rollbacks.ts'
 
@@ -29,6 +32,8 @@ export interface Surroundings {
 export class Timeline {
   readonly launches = new Launches()
   readonly rewinds = new Map<Launch, Rewind[]>()
+  /** Loaded states that are no rewinds yet. */
+  readonly deferred = new Map<Launch, DeferredLoads>()
   /** Those whose `cut` note is missing or outdated, with the ledger position that made it so. */
   readonly unresolved = new Map<Rewind, number>()
   /** By role: the rewinds that no later one has undone, oldest first. */
@@ -51,7 +56,13 @@ export class Timeline {
     const launch = launchOf(member)
     const [passes, known] = [member.turns.length, this.rewinds.get(launch)?.length]
     const { calls, stretches } = follow(member, batch, groups, from)
-    for (const call of calls) this.called(member, call)
+    let since = from
+    for (const call of calls) {
+      this.release(member, { batch, groups, from: since, to: call.seq })
+      this.called(member, call, around.metrics)
+      since = call.seq
+    }
+    this.release(member, { batch, groups, from: since, to: Infinity })
     for (let pass = passes; pass <= member.turns.length; pass++) this.outdate(member, pass)
     this.advancedRoles.add(launch.role)
     if (stretches > 0 || this.rewinds.get(launch)?.length !== known) this.renew(launch.role, around)
@@ -126,7 +137,7 @@ export class Timeline {
     }
   }
 
-  private add(call: Omit<Call, 'seq'>, launch: Launch): Rewind {
+  private add(call: Omit<Call, 'seq' | 'awaits'>, launch: Launch): Rewind {
     // It needs no reading of the ledger, so it applies at once.
     const resolved = call.rule === 'explicit' ? resolvedOf({ ...NO_CUT, step: call.step }, []) : null
     const empty = { callers: new Map(), loads: new Map(), reach: Infinity }
@@ -136,10 +147,53 @@ export class Timeline {
     return rewind
   }
 
-  private called(member: Member, made: Call): void {
-    const [{ seq, ...call }, launch] = [made, launchOf(member)]
-    const rewind =
-      this.rewinds.get(launch)?.findLast((one) => isSameCall(one, made, member)) ?? this.add(call, launch)
+  private called(member: Member, call: Call, metrics: Metrics): void {
+    const launch = launchOf(member)
+    const known = this.deferred.get(launch)
+    // Training has not continued from a state that the process loaded before it last logged.
+    const calls = [...(known?.calls.get(member) ?? []).filter(({ pass }) => pass === call.pass), call]
+    const isNew = known === undefined || call.pass > known.first.pass
+    const loads = isNew
+      ? { calls: known?.calls ?? new Map<Member, Call[]>(), first: call, metric: null }
+      : known
+    loads.calls.set(member, calls)
+    this.deferred.set(launch, loads)
+    if (call.awaits === undefined || this.rewindOf(member, call) !== undefined) return this.applyLoads(member)
+    if (!isNew) return
+    loads.metric = mostFrequentMetric(metrics, member, call)
+    if (hasContinued(loads, member)) this.applyLoads(member)
+  }
+
+  private release(member: Member, records: Records): void {
+    const loads = this.deferred.get(launchOf(member))
+    if (loads === undefined || !continuesIn(loads, member, records)) return
+    const loader = loads.calls.has(member)
+      ? member
+      : [...loads.calls].find(([, calls]) => calls.includes(loads.first))?.[0]
+    if (loader !== undefined) this.applyLoads(loader)
+  }
+
+  /** Applies the waiting calls of a process, and those with which other ranks take part in that rewind. */
+  private applyLoads(loader: Member): void {
+    const launch = launchOf(loader)
+    const { calls: waiting } = present(this.deferred.get(launch), 'a waiting call has its launch')
+    for (const call of waiting.get(loader) ?? []) this.apply(loader, call)
+    waiting.delete(loader)
+    for (const [member, calls] of waiting) {
+      if (!calls.some((call) => this.rewindOf(member, call) !== undefined)) continue
+      for (const call of calls) this.apply(member, call)
+      waiting.delete(member)
+    }
+    if (waiting.size === 0) this.deferred.delete(launch)
+  }
+
+  private rewindOf(member: Member, call: Call): Rewind | undefined {
+    return this.rewinds.get(launchOf(member))?.findLast((one) => isSameCall(one, call, member))
+  }
+
+  private apply(member: Member, made: Call): void {
+    const { seq, awaits: _, ...call } = made
+    const rewind = this.rewindOf(member, made) ?? this.add(call, launchOf(member))
     const { callers, loads } = rewind
     const states = [...(loads.get(member) ?? []), ...(call.state === null ? [] : [call.state])]
     // Most ranks load the same state at their start. They share one list, and change nothing.
@@ -198,6 +252,11 @@ export class Timeline {
     for (const rewind of moved) rewind.launch = launch
     this.rewinds.delete(other)
     if (moved.length > 0) this.rewinds.set(launch, [...(this.rewinds.get(launch) ?? []), ...moved])
+    const [waiting, own] = [this.deferred.get(other), this.deferred.get(launch)]
+    this.deferred.delete(other)
+    if (waiting !== undefined) {
+      this.deferred.set(launch, { ...waiting, calls: new Map([...(own?.calls ?? []), ...waiting.calls]) })
+    }
     for (const rewind of this.rewindsOf(launch.role).filter(needsNote)) this.unresolved.set(rewind, this.pos)
     const lowest = new Map(metrics.shapes.map((shape) => [shape, movePresence(shape, other, launch)]))
     const restored = new Map<Family, number>()

@@ -55,7 +55,7 @@ class Auto:
     def __init__(self, torch: Any, compiled_step: Any) -> None:
         self._torch = torch
         self.compiled_step = compiled_step
-        self._is_installed = self._has_loader = False
+        self._is_installed = self._has_steps = self._has_loader = False
         self._skipped: Dict[str, Exception] = {}
         """By check, why a patch is missing."""
         self._off: Any = None
@@ -105,6 +105,7 @@ class Auto:
         self._is_installed = True
         loop.watch_steps(patcher, self._after_step, self._skipped.__setitem__)
         loop.watch_batches(patcher, lambda _: perf_counter(), loaded, self._skipped.__setitem__)
+        self._has_steps = "torch" not in self._skipped
         self._has_loader = "data" not in self._skipped
         loop.apply("clip", watch_norm, self._skipped.__setitem__)
 
@@ -113,7 +114,14 @@ class Auto:
         while self._skipped:
             diagnosis.report_off(run, *self._skipped.popitem())
         if self._is_installed and self.compiled_step.was_seen:
+            if run._step_facts.awaited == "update":  # The step was compiled after the state was loaded.
+                run._step_facts.note_training()
             self._turn_off(run, "optimizer.step() is compiled, and a hook would change its graph")
+
+    def has_optimizer(self, run: Any) -> bool:
+        """Whether the process has created an optimizer, whose next step the hook would report to this run."""
+        is_on = self._has_steps and run is not self._off and not self.compiled_step.was_seen
+        return is_on and run is active_run.opened and _was_instantiated(self._torch.optim.Optimizer)
 
     def takes_loss(self, run: Any) -> bool:
         is_on = self._is_installed and run is not self._off and not self.compiled_step.was_seen
@@ -140,6 +148,8 @@ class Auto:
         if lifecycle is None or lifecycle.autolog is not self or is_off:
             self._norm = None
             return
+        if run._step_facts.awaited is not None:
+            run._step_facts.note_training()
         if run is not self._run:
             self._run, self._waiting, self._ended = run, {}, 0.0
             self._steps = UpdateSteps(lambda: self._run)
@@ -286,6 +296,12 @@ class Auto:
                 run._step, run._named_step = before, named
             finally:
                 run._exclusive = False
+
+
+def _was_instantiated(optimizer_class: Any) -> bool:
+    """PyTorch marks the `step` of a class when it creates the first instance, which may precede our hooks."""
+    is_marked = getattr(optimizer_class.step, "hooked", False)
+    return bool(is_marked) or any(map(_was_instantiated, optimizer_class.__subclasses__()))
 
 
 def _has_arrived(values: Dict[str, Any]) -> bool:

@@ -1,6 +1,6 @@
 """Records from which the aggregator learns how to treat the steps of a process."""
 
-from typing import Set
+from typing import Optional, Set
 
 from .._base.format import Kind
 from .recorder import Recorder
@@ -10,6 +10,13 @@ class StepFacts:
     def __init__(self, recorder: Recorder) -> None:
         self._recorder = recorder
         self._repeated: Set[str] = set()
+        self.awaited: Optional[str] = None
+        """What the last loaded state waits for, until an optimizer steps."""
+
+    def write_load(self, state: str, has_optimizer: bool) -> bool:
+        """Writes the record of `load_state_dict()`, within `submit()`. lib/record/index.ts explains it."""
+        self.awaited = "update" if has_optimizer else "value"
+        return self._recorder.payload(Kind.resume, {"state": state, "awaits": self.awaited})
 
     def keep_repeats(self) -> None:
         """Trackers that keep several values of a step get all of this process's from now on."""
@@ -20,6 +27,13 @@ class StepFacts:
         """The script waits to read what it has logged, so its calls must stop waiting for a lower rank."""
         recorder = self._recorder
         recorder.submit("other", None, lambda: recorder.payload(Kind.facts, {"isReading": True}))
+
+    def note_training(self) -> None:
+        """An optimizer has stepped since a state was loaded, so the rewind to that state applies."""
+        recorder = self._recorder
+        self.awaited = None
+        if recorder.is_open:
+            recorder.submit("other", None, lambda: recorder.payload(Kind.facts, {"isTraining": True}))
 
     def note_repeated(self, name: str) -> None:
         """A value of `name` has replaced one that the script's own tracker would still show."""

@@ -412,6 +412,7 @@ class WorkerRun(Run, RunState):
     def load_state_dict(self, state_dict: Mapping[str, str]) -> None:
         state = run_state.parse(state_dict)
         is_own = state is not None and self._states.is_own(state, self._known_id())
+        autolog = self._lifecycle.autolog
 
         def write() -> bool:
             if state is None:
@@ -430,12 +431,12 @@ class WorkerRun(Run, RunState):
                     if start.step is not None:
                         self._continue_at(start.step)
                     self._known = {}  # The fast paths would skip `_settle`. The next call restores them.
-            return self._recorder.payload(Kind.resume, {"state": str(state)})
+            return self._step_facts.write_load(str(state), bool(autolog and autolog.has_optimizer(self)))
 
         if state is not None and is_own:
             self._optimizer_steps = state.optimizer_steps
-            if self._lifecycle.autolog is not None:
-                self._lifecycle.autolog.continue_at(self._recorder, state.optimizer_steps)
+            if autolog is not None:
+                autolog.continue_at(self._recorder, state.optimizer_steps)
         self._recorder.submit("load_state_dict", state_dict, write)
 
     # --- everything else
