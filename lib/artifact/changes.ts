@@ -1,6 +1,7 @@
 /**
  * Changes that people ask about later: each has its line in the audit, in the same transaction.
  */
+import { ABANDONED_TAG } from './core-names.ts'
 import type { RegistryFile } from './registry-file.ts'
 import type { AuditLine, MetricsUpdate } from './types.ts'
 import { aliasedBy } from './version-rows.ts'
@@ -32,6 +33,20 @@ export function setTag(file: RegistryFile, by: By, key: string, value: string | 
   file.run('DELETE FROM tags WHERE name = ? AND version = ? AND key = ?', name, version, key)
   if (value !== null) file.run('INSERT INTO tags VALUES (?, ?, ?, ?)', name, version, key, value)
   tell(file, { ...by, what: 'tag', detail: value === null ? `${key} removed` : `${key}=${value}` })
+}
+
+/** Marks exactly these versions of a run, as `name:3`, unless another run has logged the same files. */
+export function setAbandoned(file: RegistryFile, run: string, ids: readonly string[], at: number): void {
+  const rows = file.all(`SELECT name, version,
+    (name, version) IN (SELECT name, version FROM tags WHERE key = ?) AS was,
+    id IN (SELECT of FROM commits WHERE run != ?) AS shared
+    FROM versions WHERE run = ? AND removed IS NULL`, ABANDONED_TAG, run, run)
+  const wanted = new Set(ids)
+  for (const row of rows) {
+    const by = { at, who: `run ${run}`, name: String(row['name']), version: Number(row['version']) }
+    const is = wanted.has(`${by.name}:${by.version}`) && row['shared'] === 0
+    if (is !== (row['was'] === 1)) setTag(file, by, ABANDONED_TAG, is ? run : null)
+  }
 }
 
 /** The manifest keeps the values known at the commit: backends identify a version by its digest. */

@@ -7,8 +7,14 @@
 import { RankzeroError } from '../base/errors.ts'
 import { ARTIFACT_NAME_CHARS_MAX } from './limits.ts'
 
-/** The alias that nobody gives: the newest complete version has it. */
+/** The alias that nobody gives: the newest complete version that is not abandoned has it. */
 export const LATEST = 'latest'
+
+/** The tag of a version that a rewind has abandoned. Its value is the ID of that run. */
+export const ABANDONED_TAG = 'rankzero.abandoned'
+
+export const isAbandoned = ({ tags }: { tags: Record<string, string> }): boolean =>
+  Object.hasOwn(tags, ABANDONED_TAG)
 
 /** Until its bucket has given it a number, a version has one above this, which is never shown. */
 export const UNNUMBERED = 2 ** 40

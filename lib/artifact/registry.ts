@@ -12,7 +12,7 @@ import { join } from 'node:path'
 import { atMost, wallMs } from '../base/clock.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { PUBLISH_PART_MAX, PUBLISH_REST_MS, REGISTRY_BUSY_MS } from './limits.ts'
-import { moveAlias, setMetrics, setTag, type By } from './changes.ts'
+import { moveAlias, setAbandoned, setMetrics, setTag, type By } from './changes.ts'
 import { commitVersion } from './commit.ts'
 import { arranged, type ArtifactFile } from './core-files.ts'
 import { digestIn, UNNUMBERED, whyNoAlias, whyNoName } from './core-names.ts'
@@ -27,7 +27,7 @@ import { Reach } from './retention/reach.ts'
 import { REGISTRY_FILE, RegistryFile } from './registry-file.ts'
 import { straysIn } from './retention/strays.ts'
 import type { AuditLine, Call, MetricsUpdate, NewVersion, Version } from './types.ts'
-import { lookupOf, publishedIn, versionsWhere } from './version-rows.ts'
+import { latestOf, lookupOf, publishedIn, versionsWhere } from './version-rows.ts'
 
 export type { ArtifactFile } from './core-files.ts'
 export { keep } from './index.ts'
@@ -83,6 +83,11 @@ export class Registry {
     this.#file.write(() => { for (const update of updates) setMetrics(this.#file, update) })
   }
 
+  /** `ids`: all versions that the run's rewinds have abandoned, as `name:3`. Its others are restored. */
+  setAbandoned(run: string, ids: readonly string[]): void {
+    this.#file.write(() => setAbandoned(this.#file, run, ids, this.#now()))
+  }
+
   /**
    * `net` (the newest complete one), `net:3`, `net:production`, `vision/net` or `net@sha256:…`.
    * `project`: the caller's.
@@ -124,6 +129,10 @@ export class Registry {
   numbersOf({ project, name }: Version): number[] {
     const sql = 'SELECT version FROM versions WHERE name = ? AND project = ? ORDER BY version'
     return this.#file.read(() => this.#file.all(sql, name, project)).map((row) => Number(row['version']))
+  }
+
+  isLatest({ project, name, version }: Version): boolean {
+    return this.#file.read(() => latestOf(this.#file, project, name)) === version
   }
 
   /** By path. @throws RankzeroError DAMAGED: a manifest is not there, or is another. */

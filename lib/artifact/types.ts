@@ -45,6 +45,8 @@ export interface Version extends Omit<NewVersion, 'files'> {
   bytes: number
   /** `incomplete` if the files of some ranks are missing. */
   state: 'complete' | 'incomplete'
+  /** A rewind has discarded the training that saved it, so `latest` skips it. */
+  abandoned: boolean
   /** Tags, as key-value pairs. */
   tags: Record<string, string>
   /** False if `metrics` may be from a later step. See docs/guide/upgrading.md. */

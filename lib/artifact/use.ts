@@ -61,14 +61,19 @@ export interface Described extends Version {
   /** wandb and Comet count versions per project, so their numbers are positions in this list. */
   numbers: number[]
   reference: string
+  isLatest: boolean
 }
+
+const describe = (registry: Registry, version: Version): Omit<Described, 'entries'> => ({
+  ...version, numbers: registry.numbersOf(version), reference: referenceOf(version),
+  isLatest: registry.isLatest(version),
+})
 
 /** For the wandb and Comet drop-ins. @throws RankzeroError USAGE, as `useVersion`. */
 export const describeVersion = (
   parent: string, reference: string, project?: string, by = THIS_PROCESS,
 ): Described => withVersion({ parent, reference, project }, by, (registry, version) => ({
-  ...version, entries: registry.files(version), numbers: registry.numbersOf(version),
-  reference: referenceOf(version),
+  ...describe(registry, version), entries: registry.files(version),
 }))
 
 /** For wandb's `logged_artifacts()`. It fetches no files. */
@@ -77,9 +82,7 @@ export function versionsOfRun(parent: string, run: string): Omit<Described, 'ent
   if (!statSync(join(storeOf(parent), REGISTRY_FILE), { throwIfNoEntry: false })) return []
   const registry = openRegistry(parent)
   try {
-    return registry.list({ run }).map((version) => ({
-      ...version, numbers: registry.numbersOf(version), reference: referenceOf(version),
-    }))
+    return registry.list({ run }).map((version) => describe(registry, version))
   } finally {
     registry.close()
   }

@@ -3,16 +3,17 @@
  */
 import type { SqlRow, Value } from '../ledger/sqlite.ts'
 import type { Descriptor } from './oci/core-manifest.ts'
-import { LATEST, UNNUMBERED } from './core-names.ts'
+import { ABANDONED_TAG, isAbandoned, LATEST, UNNUMBERED } from './core-names.ts'
 import { labelerOf, type Lookup } from './core-projects.ts'
 import type { Published } from './oci/layout.ts'
 import type { RegistryFile } from './registry-file.ts'
 import type { Version } from './types.ts'
 
-/** The number of the project's newest complete version. */
+/** The number of the project's newest complete version that is not abandoned. */
 export const latestOf = (file: RegistryFile, project: string, name: string): number | null => file.number(
   `SELECT version FROM versions WHERE name = ? AND project = ? AND missing = '[]' AND removed IS NULL
-    ORDER BY ${file.isMirror ? 'at DESC,' : ''} version DESC LIMIT 1`, name, project)
+    AND version NOT IN (SELECT version FROM tags WHERE name = ? AND key = ?)
+    ORDER BY ${file.isMirror ? 'at DESC,' : ''} version DESC LIMIT 1`, name, project, name, ABANDONED_TAG)
 
 export const nextNumber = (file: RegistryFile, name: string): number => 1 + Math.max(
   file.number('SELECT max(version) FROM versions WHERE name = ?', name) ?? 0, file.isMirror ? UNNUMBERED : 0)
@@ -61,10 +62,11 @@ function read(file: RegistryFile, where: string, ...values: Value[]): Version[] 
   const tags = grouped(file.all(`SELECT * FROM tags ${of}`, ...wanted))
   return rows.map((row) => {
     const own = idOf(row)
-    return {
+    const version = {
       ...versionOf(row), aliases: (aliases.get(own) ?? []).map(({ alias }) => String(alias)),
       tags: Object.fromEntries((tags.get(own) ?? []).map(({ key, value }) => [String(key), String(value)])),
     }
+    return { ...version, abandoned: isAbandoned(version) }
   })
 }
 
@@ -80,7 +82,7 @@ function grouped(rows: SqlRow[]): Map<string, SqlRow[]> {
   return groups
 }
 
-function versionOf(row: SqlRow): Omit<Version, 'aliases' | 'tags'> {
+function versionOf(row: SqlRow): Omit<Version, 'aliases' | 'tags' | 'abandoned'> {
   const text = (key: string): string => String(row[key])
   const json = <T>(key: string): T => JSON.parse(text(key)) as T
   const missing = json<number[]>('missing')

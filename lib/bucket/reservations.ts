@@ -1,5 +1,6 @@
 /**
- * Keeps a run's part of the artifact index current: its unfinished uploads, inputs and scores.
+ * Keeps a run's part of the artifact index current: its unfinished uploads, inputs, scores and
+ * abandoned versions.
  *
  * The ranks of a job wait for its own uploads when they resolve an alias. So an upload that no machine of the
  * job can finish must be marked as lost first, or ranks could disagree on whether it counts.
@@ -8,7 +9,7 @@ import { digestIn } from '../artifact/core-names.ts'
 import { isThere } from '../artifact/index.ts'
 import { ARTIFACT_LEASE_MS, ASSET_SEND_MS } from '../artifact/limits.ts'
 import { hexOf, idOf, idsOf, type RemoteIndex, type Reservation } from '../artifact/remote/core-index.ts'
-import { completeVersion, pushMetrics } from '../artifact/remote/push.ts'
+import { completeVersion, pushAbandoned, pushMetrics } from '../artifact/remote/push.ts'
 import { contentsOf } from '../artifact/remote/read.ts'
 import { Uploader } from '../artifact/remote/uploader.ts'
 import { ARTIFACTS_FOLDER } from '../base/bucket-dir.ts'
@@ -44,7 +45,8 @@ export class Reservations {
   /** Grows while `upload` makes progress. */
   progress = 0
   readonly #store: RunStore
-  readonly #due = new Set<'uploads' | 'uses' | 'scores' | 'files'>()
+  readonly #due = new Set<'uploads' | 'uses' | 'scores' | 'files' | 'abandoned'>()
+  #abandoned: readonly string[] = []
   readonly #unsent = new Set<string>()
   /** By `name:3`, the scores that the index has. */
   readonly #scores = new Map<string, string>()
@@ -56,9 +58,9 @@ export class Reservations {
     this.owner = owner
   }
 
-  /** Whether each unfinished upload of the run is either this job's or lost. */
+  /** Whether each unfinished upload of the run is either this job's or lost, and `latest` is current. */
   get isSettled(): boolean {
-    return !this.#due.has('uploads') && this.#task !== 'uploads'
+    return (['uploads', 'abandoned'] as const).every((task) => !this.#due.has(task) && this.#task !== task)
   }
 
   /** False after a failure too, until it is time to try again. */
@@ -68,6 +70,12 @@ export class Reservations {
 
   changed(what: 'uploads' | 'uses' | 'scores'): void {
     this.#due.add(what)
+  }
+
+  /** `ids`: all versions that the run's rewinds have abandoned, as `name:3`. */
+  abandon(ids: readonly string[]): void {
+    this.#abandoned = ids
+    this.#due.add('abandoned')
   }
 
   /** Completes a reserved version that the outbox may never send. */
@@ -90,6 +98,7 @@ export class Reservations {
       uses: () => this.#lease(facts()),
       scores: () => this.#score(facts()),
       files: () => this.#send(),
+      abandoned: () => this.#markAbandoned(facts()),
     }
     void work[task]()
       .catch(() => {
@@ -160,6 +169,11 @@ export class Reservations {
       if (digests.length > 0)
         index.uses = { ...index.uses, [run]: { digests, until: now + ARTIFACT_LEASE_MS } }
     })
+  }
+
+  async #markAbandoned({ run }: RunFacts): Promise<void> {
+    const index = await pushAbandoned(this.#store.below(ARTIFACTS_FOLDER), run, this.#abandoned)
+    withRegistry(this.#store.parent, (registry) => registry.mirror(index))
   }
 
   async #score({ run }: RunFacts): Promise<void> {

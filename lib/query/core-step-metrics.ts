@@ -24,7 +24,7 @@ export function launchAt(launches: readonly Launch[], { by, at }: Save): Launch 
 }
 
 /** Negative if `a` came first. Clocks can be wrong, so they decide only what has no recorded order. */
-function compare(a: Moment, b: Moment): number {
+export function compare(a: Moment, b: Moment): number {
   if (a.member === b.member) return a.seq - b.seq
   const [first, second] = [a.member.launch, b.member.launch]
   if (first !== null && first.role === second?.role) {

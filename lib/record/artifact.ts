@@ -159,6 +159,8 @@ export interface CommittedVersion {
   calls?: string[]
   /** The aliases that the run has given it. */
   aliases?: string[]
+  /** Another run has created it with the same files, so no rewind of this one abandons it. */
+  isReused?: true
 }
 
 /** A version that has the parts of all its ranks, as backends are told of it. */

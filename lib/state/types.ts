@@ -154,6 +154,8 @@ export interface Cut {
   saved?: { member: number; time: number; isMissing?: true; isDoubtful?: true }
   /** Values of evaluation jobs that do not rank the run: those after `step`, up to each process's seq. */
   scores?: { step: number; metrics: [number, number][]; members: [member: number, seq: number][] }
+  /** The calls of `artifact()` that it abandons. */
+  versions?: [member: number, seq: number][]
   /** How many points it discards. Absent in notes of earlier versions. */
   points?: number
   /** For the job's stderr. */

@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, type TestContext } from 'vitest'
+import type { Version } from '../../lib/artifact/types.ts'
 import type { Audit } from '../../lib/state/types.ts'
 import { API_KEY } from '../comet/kit.ts'
 import { spawnStandIn } from '../comet/process.ts'
@@ -20,6 +21,39 @@ describe.each(['directory', 'bucket'])('%s', (kind) => {
 
   const scores = async (machine: Machine) =>
     (await machine.exported('k', '--metric', 'score')).map(({ step, value }) => [step, value])
+
+  it('a rollback abandons later versions, until it is undone', async (context) => {
+    const { machine } = begin(context)
+    const trainer = [
+      'import json',
+      'def train(first, last, weights):',
+      '    for step in range(first, last + 1): run.log({"loss": 1}, step=step)',
+      '    text = json.dumps({"weights": weights, "run": run.state_dict()})',
+      '    run.artifact("ckpt", text.encode(), step=last, aliases=[weights]).wait()',
+    ]
+    const job = async (...lines: string[]) => (await machine()).script([...trainer, ...lines], RESUME)
+    const laptop = await machine()
+    const abandoned = async () =>
+      (await laptop.objects<Version>('artifacts', 'list', 'ckpt', '--json')).map((one) => one.abandoned)
+    await job('train(0, 9, "healthy")', 'train(10, 19, "diverged")', 'train(20, 29, "diverged")')
+    await job('run.load_state_dict(json.loads(read("ckpt:1"))["run"])', 'run.log({"loss": 2}, step=10)')
+    expect(await abandoned()).toEqual([false, true, true])
+    const names = '"ckpt", "ckpt:2", "ckpt:diverged"'
+    expect(await job(`print(*(json.loads(read(one))["weights"] for one in [${names}]))`)).toBe(
+      'healthy diverged diverged\n',
+    )
+    expect(await laptop.ok('artifacts', 'list', 'ckpt')).toMatch(/ckpt:1 +latest.*\n.*abandoned by a rewind/)
+    await laptop.ok('undo-rewind', 'k')
+    expect(await abandoned()).toEqual([false, false, false])
+  })
+
+  it("does not find another project's artifact by a bare name", async (context) => {
+    const { machine } = begin(context)
+    await (await machine()).script(['run.artifact("net", b"a").wait()'], ['--project', 'vision'])
+    const lines = ['print(run.use("net:latest"), read("vision/net:latest"))']
+    const { stdout, stderr } = await (await machine()).begin(lines, ['--project', 'speech']).ended
+    expect([stdout, stderr]).toEqual(['None a\n', expect.stringContaining('use vision/net:latest')])
+  })
 
   it('numbers versions and records lineage across machines', async (context) => {
     const { machine } = begin(context)

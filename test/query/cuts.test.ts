@@ -1,12 +1,14 @@
 /** What a rewind keeps, as a table of histories. */
 import { expect, it } from 'vitest'
+import { Kind } from '../../lib/record/index.ts'
 import { State } from '../../lib/state/index.ts'
 import { EAGER, NEVER } from '../state/archive-kit.ts'
-import { deliver, finalRows, launchOf, newDesk } from '../state/resume-desk.ts'
+import { deliver, finalRows, launchOf, newDesk, type Trainer } from '../state/resume-desk.ts'
 
 /**
  * Launches are separated by `|`, and their calls by commas, in order of time. A call starts with its ranks:
  * `01 loss 0-3` logs four steps on two ranks, and `1 save a 4` takes state `a` after four optimizer steps.
+ * `load` applies at once, `value` at the most frequent metric, and `update` at the optimizer's `step`.
  * The result has one digit per step: the launch that the row is from.
  */
 function rowsAfter(history: string, archives: typeof EAGER): Record<string, string> {
@@ -16,15 +18,23 @@ function rowsAfter(history: string, archives: typeof EAGER): Record<string, stri
     const calls = line.split(', ').map((call) => call.split(' ') as [string, string, string, string?])
     const size = new Set(calls.flatMap(([ranks]) => [...ranks])).size
     const trainers = launchOf(size, (desk.now += 60_000))
+    const nextSteps = new Map<Trainer, number>()
     for (const [ranks, name, word, updates] of calls) {
       desk.now += 100
       for (const trainer of trainers.filter((_, rank) => ranks.includes(`${rank}`))) {
         trainer.time = desk.now
         const [from, to = from] = word.split('-').map(Number) as [number, number?]
-        if (name === 'save') states.set(word, trainer.save(null, [], updates ? Number(updates) : undefined))
-        else if (name === 'load') trainer.load(states.get(word)!)
+        if (name === 'save') {
+          const next = nextSteps.get(trainer) ?? null
+          states.set(word, trainer.save(next, [], updates ? Number(updates) : undefined))
+        } else if (name === 'load') trainer.load(states.get(word)!)
+        else if (name === 'value' || name === 'update') trainer.load(states.get(word)!, name)
+        else if (name === 'step') trainer.say(Kind.facts, { isTraining: true }, ++trainer.time)
         else if (name === 'resume') trainer.resume(from)
-        else trainer.train(from, to, () => ({ [name]: launch + 1 }))
+        else {
+          trainer.train(from, to, () => ({ [name]: launch + 1 }))
+          nextSteps.set(trainer, Math.max(to + 1, nextSteps.get(trainer) ?? 0))
+        }
       }
     }
     desk.now += 100
@@ -60,6 +70,46 @@ it.each([
   ],
   ['a metric that began after the state', `${TWO_STATES}, 0 val 0 | 0 load b`, { loss: '1111' }],
   ['a rank that was ahead', '1 loss 0-5, 0 loss 0-2, 0 save a, 0 loss 3-5 | 0 load a', { loss: '111' }],
+  ['… of a saver that logs no more', '1 loss 0-5, 0 loss 0-2, 0 save a | 0 load a', { loss: '111' }],
+  [
+    '… also in epochs, but not in a metric of its own',
+    '1 loss 0-11, 1 val 0-2, 1 own 0-5, 0 loss 0-7, 0 val 0, 0 save a | 0 load a',
+    { loss: '11111111', val: '1', own: '111111' },
+  ],
+  [
+    '… but not in the episodes that ended before the step of the state',
+    '01 loss 0-7, 01 reward 2, 1 reward 6, 1 loss 8-9, 1 reward 9, 0 save a | 0 load a',
+    { loss: '11111111', reward: '..1...1' },
+  ],
+  ['… nor in its count of episodes, if it is not ahead', '01 loss 0-7, 1 reward 0-2, 0 reward 0, 0 save a | 0 load a', { loss: '11111111', reward: '111' }],
+  ['… whose own state is loaded too', '1 loss 0-5, 0 loss 0-2, 01 save a | 1 load a', { loss: '111111' }],
+  ['a load without training', `${TWO_STATES} | 0 value a`, { loss: '111111' }],
+  ['… and an evaluation', `${TWO_STATES}, 0 value a, 0 test 0-9`, { loss: '111111', test: '1111111111' }],
+  ['… in the next launch', `${TWO_STATES} | 01 value a, 01 test 0-9`, { loss: '111111', test: '2222222222' }],
+  ['… of a rarer metric', `${TWO_STATES}, 0 val 5 | 0 value a, 0 val 1`, { loss: '111111', val: '.2...1' }],
+  [
+    '… that more ranks log',
+    '0 loss 0-1, 0 save a, 0 loss 2-3, 012 val 2-3 | 0 value a, 0 val 1',
+    { loss: '1111', val: '.211' },
+  ],
+  ['… while a slow rank still trains', '0 loss 0-1, 0 save a, 0 value a, 1 loss 0-3', { loss: '1111' }],
+  ['the most frequent metric', `${TWO_STATES} | 0 value a, 0 val 1, 0 loss 2`, { loss: '112', val: '.2' }],
+  ['… on a rank that loads nothing', `${TWO_STATES} | 0 value a, 1 loss 2`, { loss: '112' }],
+  ['… which arrives first', `${TWO_STATES} | 1 value a, 0 loss 2`, { loss: '112' }],
+  ['… in a process with an optimizer', `${TWO_STATES} | 0 update a, 0 loss 2-3`, { loss: '112211' }],
+  ['an optimizer step', `${TWO_STATES} | 0 update a, 0 loss 2, 0 step -`, { loss: '112' }],
+  ['… of an optimizer that is created later', `${TWO_STATES} | 0 value a, 0 step -`, { loss: '11' }],
+  ['… before the load', `${TWO_STATES}, 0 step -, 0 update a`, { loss: '111111' }],
+  [
+    'an evaluation of one state, and training from another',
+    `${TWO_STATES} | 0 update a, 0 test 0, 0 update b, 0 step -`,
+    { loss: '1111' },
+  ],
+  [
+    'a resume, and an evaluation at its end',
+    `${TWO_STATES} | 01 value b, 01 loss 4-6, 01 value a, 01 test 0`,
+    { loss: '1111222', test: '2' },
+  ],
   ['a rank that was behind', '0 loss 0-2, 0 save a, 1 loss 0-5 | 0 load a', { loss: '111' }],
   ['a saver that never logs', '0 loss 0-2, 1 save a, 0 loss 3-5 | 0 load a', { loss: '111' }],
   [

@@ -78,8 +78,10 @@ it.for(CASES)('$name', ({ ranks, counted, pending = [], isKilled = false, kept, 
   const text = launch[1]!.save(
     counted,
     pending.map((step) => [step, ['loss']]),
+    undefined,
+    1,
   )
-  const saved = { ...parseState(text)!, rank: 1 }
+  const saved = parseState(text)!
   logPart(1, 4000)
   const desk = newDesk()
   for (const one of launch) desk.join(one)

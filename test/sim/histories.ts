@@ -131,6 +131,8 @@ export function rowsToKeep({ checkpoint, ranks }: NonNullable<Job['loaded']>): S
     job.points
       .filter((one) => one.metric === metric && one.step === step)
       .every(({ time }) => time < takenAt || (time < completeAt && step < next))
-  const own = job.points.filter(isComplete).map(({ metric, step }) => `${metric} ${step}`)
+  // Every rank logs episodes, so those of a rank that is ahead are cut.
+  const isAhead = ({ metric, step }: Logged): boolean => metric === 'episode' && step >= next
+  const own = job.points.filter((one) => isComplete(one) && !isAhead(one)).map(({ metric, step }) => `${metric} ${step}`)
   return new Set([...(job.loaded === null ? [] : rowsToKeep(job.loaded)), ...own])
 }

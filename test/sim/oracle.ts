@@ -49,7 +49,7 @@ function startedBefore({ sender: a }: Writer, { sender: b }: Writer): boolean {
 
 /** Whether a point is not part of what the ranks had logged at the checkpoint with this state. */
 function isAfter(point: Logged, state: string, writers: readonly Writer[], all: readonly Logged[]): boolean {
-  const [, instance, , stateTime] = state.split(':')
+  const [, instance, , stateTime, stateStep] = state.split(':')
   const saver = writers.find(({ sender, isRejected }) => !isRejected && sender.instance.startsWith(instance!))
   if (saver === undefined) return false
   if (point.writer.launch !== saver.launch) return point.writer.launch! > saver.launch!
@@ -85,9 +85,11 @@ function isAfter(point: Logged, state: string, writers: readonly Writer[], all: 
   }
   const series = all.filter(({ writer, metric }) => isPeer(writer) && metric === point.metric)
   const saved = series.filter(({ writer }) => writer === saver)
+  const isAhead = (step: number): boolean =>
+    stateStep !== '' && step >= Number(stateStep) && point.writer !== saver && saved.some(isBefore)
   const isKept = (step: number): boolean =>
     saved.some((one) => one.step >= step && isBefore(one)) ||
-    (!saved.some((one) => one.step === step) && series.some((one) => one.step === step && isBefore(one)))
+    (!isAhead(step) && !saved.some((one) => one.step === step) && series.some((one) => one.step === step && isBefore(one)))
   return !series.some(({ writer, step }) => writer === point.writer && step >= point.step && isKept(step))
 }
 

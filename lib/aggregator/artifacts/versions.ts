@@ -10,7 +10,7 @@
 import { readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { digestOfFiles } from '../../artifact/core-files.ts'
-import { referenceOf } from '../../artifact/core-names.ts'
+import { isExact, referenceOf } from '../../artifact/core-names.ts'
 import { reconcile } from '../../artifact/core-shards.ts'
 import { contentPath, isThere, type Content } from '../../artifact/index.ts'
 import { hasRegistry, openRegistry, type ArtifactFile, type Registry } from '../../artifact/registry.ts'
@@ -33,6 +33,7 @@ import { cliOf } from '../../daemon/spawn.ts'
 import type { Session } from '../../session/index.ts'
 import { wasCalledBefore, type DueVersion, type Piece } from '../../state/metadata/artifacts.ts'
 import type { Notes } from '../../state/types.ts'
+import { AbandonedVersions } from './abandoned-versions.ts'
 import { BucketVersions, type BucketVersionsOptions } from './bucket-versions.ts'
 import type { Part } from '../part.ts'
 import { SnapshotCleaner } from './snapshots.ts'
@@ -54,6 +55,7 @@ export class Versions implements Part {
   readonly #numberedBy: string | undefined
   readonly #snapshots: SnapshotCleaner
   readonly #metrics: VersionMetrics
+  readonly #abandoned: AbandonedVersions
   readonly #bucket: BucketVersions | null
   /** Since when each call has been waiting for its files to be stored, and to arrive here. */
   readonly #unstoredSince = new WeakMap<Piece, number>()
@@ -80,6 +82,7 @@ export class Versions implements Part {
     this.#numberedBy = options.committer.ledger.meta()['numberedBy']
     this.#snapshots = new SnapshotCleaner(this.#parent, options.state.artifacts)
     this.#metrics = new VersionMetrics(options.run, options.committer.ledger, options.state)
+    this.#abandoned = new AbandonedVersions(options.state)
     this.#bucket = options.uploader && new BucketVersions(options, options.uploader)
   }
 
@@ -96,6 +99,7 @@ export class Versions implements Part {
     this.#snapshots.tick(now)
     this.#bucket?.tick()
     if (now < this.#retryAt) return
+    this.#markAbandoned()
     // A version stays in the project under which it is committed.
     if (!this.#options.session.isChanging) this.#commitAll(false)
     if (this.#metrics.isStale()) this.#updateMetrics()
@@ -125,6 +129,7 @@ export class Versions implements Part {
       await sleep(END_POLL_MS)
     await committer.settled()
     for (; this.#metrics.isStale() && this.#updateMetrics(); await sleep(0)) this.signs++
+    this.#markAbandoned()
     this.#snapshots.finish()
     for (; this.#bucket?.reservations.isBusy && monotonicMs() < until; await sleep(END_POLL_MS)) {
       this.#bucket.tick()
@@ -135,6 +140,9 @@ export class Versions implements Part {
   /** The answer to a `use()` of this process. Null: not yet. */
   resolve(instance: string, { reference = '', project }: Question): Omit<Answer, 'to'> | null {
     const { state, session } = this.#options
+    // A rewind moves `latest`.
+    if (state.timeline.awaitsCut && !isExact(reference)) return null
+    this.#markAbandoned()
     if (this.#bucket !== null) {
       return state.roster.get(instance) !== undefined || session.closing ? this.#bucket.answer() : null
     }
@@ -276,6 +284,14 @@ export class Versions implements Part {
     return !this.#options.isSync && (member.job ?? jobs) >= jobs
   }
 
+  #markAbandoned(): void {
+    if (!this.#abandoned.isStale) return
+    const mark = (ids: string[]): void => this.#bucket === null
+      ? (this.#registry ??= openRegistry(this.#parent)).setAbandoned(this.#options.run, ids)
+      : this.#bucket.reservations.abandon(ids)
+    this.#guarded('cannot mark the versions that a rewind has abandoned', () => this.#abandoned.update(mark))
+  }
+
   /** False if the registry could not be written. */
   #updateMetrics(): boolean {
     this.#guarded("cannot store the metrics of the run's artifact versions",
@@ -345,7 +361,7 @@ export class Versions implements Part {
       // One rank can repeat its call alone, to add an alias to a version that is complete.
       missing: repeat ? [...version.missing] : missing,
       ...call !== undefined && { call }, digest, ...aliases.length > 0 && { aliases },
-      ...calls.length > 0 && { calls },
+      ...calls.length > 0 && { calls }, ...version.run !== run && { isReused: true },
     }
   }
 

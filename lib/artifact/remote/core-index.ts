@@ -7,7 +7,7 @@
  */
 import { RankzeroError } from '../../base/errors.ts'
 import { INDEX_TYPE, type Descriptor } from '../oci/core-manifest.ts'
-import { digestIn, digestReference, LATEST, UNNUMBERED } from '../core-names.ts'
+import { digestIn, digestReference, isAbandoned, LATEST, UNNUMBERED } from '../core-names.ts'
 import { nameAnnotations } from '../oci/core-oci-name.ts'
 import {
   collectionOf, labelerOf, lookupIn, resolveReference, scopeOf, type Lookup,
@@ -141,7 +141,7 @@ export const byAge = (a: Pick<Entry, 'at' | 'version'>, b: typeof a): number =>
   a.at - b.at || a.version - b.version
 
 export const lookupOf = ({ entries }: RemoteIndex): Lookup<Entry> => lookupIn(entries.toSorted(byAge),
-  ({ aliases }, which) => which === LATEST || aliases.some(([alias]) => alias === which))
+  (entry, which) => which === LATEST ? !isAbandoned(entry) : entry.aliases.some(([alias]) => alias === which))
 
 /**
  * Takes `net`, `net:3`, `net:production` or `vision/net`. `project`: the caller's.

@@ -1,11 +1,12 @@
 /** Brings versions of a local store to a bucket: first their files, then their manifests, then the index. */
 import { setImmediate } from 'node:timers/promises'
 import { isUri } from '../../record/artifact.ts'
+import { ABANDONED_TAG } from '../core-names.ts'
 import { parseManifest, typed, type Descriptor } from '../oci/core-manifest.ts'
 import { blobOf } from '../oci/manifests.ts'
 import type { Registry, Version } from '../registry.ts'
 import {
-  addEntries, hexOf, reserveNumber, restoreRemoved, type Entry, type RemoteIndex, type Reservation,
+  addEntries, hexOf, idOf, reserveNumber, restoreRemoved, type Entry, type RemoteIndex, type Reservation,
 } from './core-index.ts'
 import { contentsOf } from './read.ts'
 import type { RemoteStore } from './store.ts'
@@ -44,6 +45,18 @@ export function pushMetrics(store: RemoteStore, versions: readonly Version[]): P
       const own = metrics.get(hexOf(entry.manifest))
       if (own !== undefined) entry.metrics = own
     }
+  })
+}
+
+/** Marks exactly these versions of a run as abandoned. `ids` are `name:3`. */
+export function pushAbandoned(store: RemoteStore, run: string, ids: readonly string[]): Promise<RemoteIndex> {
+  const wanted = new Set(ids)
+  return store.update((index) => {
+    for (const entry of [...index.entries, ...index.pending ?? []]) {
+      if (wanted.has(idOf(entry))) entry.tags[ABANDONED_TAG] = run
+      else if (entry.tags[ABANDONED_TAG] === run) delete entry.tags[ABANDONED_TAG]
+    }
+    return index
   })
 }
 

@@ -4,6 +4,7 @@ import { closeSync, openSync, writeFileSync } from 'node:fs'
 import { S3_OBJECTS_AT_ONCE } from '../../s3/limits.ts'
 import { mapParallel } from '../../s3/parallel.ts'
 import { arranged, type ArtifactFile } from '../core-files.ts'
+import { isAbandoned } from '../core-names.ts'
 import { Staging, type LaidOut } from '../store/lay-out.ts'
 import type { Version } from '../types.ts'
 import { entryOf, hexOf, idsOf, inputOf, type Entry, type RemoteIndex } from './core-index.ts'
@@ -25,7 +26,7 @@ export async function versionsOf(
       type: '', step: null, run: '', key: '', metrics: {}, metadata: {}, ...facts, ...own, used,
       digest: hexOf(manifest), aliases: aliases.map(([alias]) => alias),
       missing: isIncomplete ? facts.missing ?? [] : [], state: isIncomplete ? 'incomplete' : 'complete',
-      metricsVerified: own.metrics !== undefined,
+      metricsVerified: own.metrics !== undefined, abandoned: isAbandoned(own),
     }
   })
   return versions.sort((a, b) => a.name === b.name ? a.version - b.version : a.name < b.name ? -1 : 1)

@@ -65,14 +65,15 @@ function reasonsOf(versions: readonly Version[], rule: Rule | null, now: number)
     for (const version of some) reasons.get(version)!.push(why)
   }
   const newest = versions.toReversed()
-  const complete = newest.filter(({ state }) => state === 'complete')
+  const complete = newest.filter(({ state, abandoned }) => state === 'complete' && !abandoned)
   add(complete.slice(0, 1), 'latest')
   if (rule === null) {
     add(newest, 'no matching rule')
     return reasons
   }
   // Its other ranks may still come.
-  add(complete[0] === undefined ? newest : newest.slice(0, newest.indexOf(complete[0])), 'newest, incomplete')
+  const newer = complete[0] === undefined ? newest : newest.slice(0, newest.indexOf(complete[0]))
+  add(newer.filter(({ abandoned }) => !abandoned), 'newest, incomplete')
   if (rule.last > 0) add(complete.slice(0, rule.last), `last ${rule.last}`)
   if (rule.younger > 0) add(newest.filter(({ at }) => at > now - rule.younger), 'young')
   for (const { count, order, metric } of rule.best) {

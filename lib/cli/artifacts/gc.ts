@@ -62,7 +62,8 @@ export const gcCommand = (): Command => command('gc')
     + "  'ckpt*: last 2, best 1 max acc, younger 12h'\n"
     + 'Always kept: the newest version, versions with an alias, versions that a live run uses, undelivered\n'
     + "versions, and the inputs of kept versions. Rules apply to each project separately. 'best' keeps\n"
-    + 'versions that lack the metric; if all lack it, gc fails and removes nothing.\n\nExample:\n'
+    + 'versions that lack the metric; if all lack it, gc fails and removes nothing.\n'
+    + "'last' and 'best' skip the versions that a rewind has abandoned.\n\nExample:\n"
     + "  rankzero artifacts gc --dry-run --keep 'net: last 5'")
   .action(async (flags: Flags) => {
     const [report, strays, snapshots = 0] =
@@ -159,8 +160,10 @@ function rulesOf({ keep }: Flags): string[] {
 }
 
 const jsonOf = ({ verdicts, ...report }: GcReport, strays: ReadonlyMap<string, number>): object => ({
-  versions: verdicts.map(({ version: { name, project, version, bytes, digest }, keep, rule }) =>
-    ({ name, project, version, bytes, digest, stays: keep.length > 0, why: keep, rule: rule?.text ?? null })),
+  versions: verdicts.map(({ version: { name, project, version, bytes, digest, abandoned }, keep, rule }) => ({
+    name, project, version, bytes, digest, abandoned, stays: keep.length > 0, why: keep,
+    rule: rule?.text ?? null,
+  })),
   ...report, strays: { contents: strays.size, bytes: sum(strays) },
 })
 

@@ -57,7 +57,8 @@ async function listVersions(name: string, flags: Flags): Promise<string> {
   // For its error, which says that there is no such name.
   if (versions.length === 0) await remoteOf(flags).find(name)
   if (flags.json === true) return lines(versions)
-  const complete = (isLocal ? versions : versions.toSorted(byAge)).filter(({ state }) => state === 'complete')
+  const complete = (isLocal ? versions : versions.toSorted(byAge))
+    .filter(({ state, abandoned }) => state === 'complete' && !abandoned)
   const latest = new Map(complete.map((one) => [one.project, `${one.name}:${one.version}`]))
   return versionsText(printableAll(versions), new Set(latest.values()))
 }

@@ -2,6 +2,7 @@
 import type { ArtifactFile, AuditLine, Version } from '../../artifact/registry.ts'
 import type { Diff } from '../../artifact/core-diff.ts'
 import type { Lineage, Step } from '../../artifact/core-lineage.ts'
+import { ABANDONED_TAG } from '../../artifact/core-names.ts'
 import { labelerOf } from '../../artifact/core-projects.ts'
 import type { Storage } from '../../artifact/retention/core-storage.ts'
 import type { GcReport } from '../../artifact/retention/gc.ts'
@@ -32,7 +33,9 @@ export function versionsText(versions: readonly Version[], latest: ReadonlySet<s
       .map(([name, value]) => `${name} ${brief(value)}`)
     if (values.length > 0 && !one.metricsVerified) values.push('(unverified)')
     const state = one.state === 'complete' ? [] : [`incomplete: missing rank ${one.missing.join(', ')}`]
-    const tags = Object.entries(one.tags).map(([key, value]) => `${key}=${value}`)
+    if (one.abandoned) state.push('abandoned by a rewind')
+    const tags = Object.entries(one.tags).filter(([key]) => key !== ABANDONED_TAG)
+      .map(([key, value]) => `${key}=${value}`)
     return [
       `${labelOf(one)}:${one.version}`, aliases.join(', ') || null, time(one.at), one.run, one.step,
       count(one.files), size(one.bytes), [...state, ...values, ...tags].join(', '),
@@ -77,7 +80,10 @@ export function gcText({ verdicts, frees, freed, waiting }: GcReport, isDry: boo
   const rows = verdicts.map(({ version, keep, rule }) => [
     `${labelOf(version)}:${version.version}`, keep.length > 0 ? 'kept' : style('red', go),
     size(version.bytes),
-    keep.length > 0 ? keep.join(', ') : rule === null ? '--assets-of' : `rule ${rule.text}`,
+    [
+      ...version.abandoned ? ['abandoned by a rewind'] : [],
+      ...keep.length > 0 ? keep : [rule === null ? '--assets-of' : `rule ${rule.text}`],
+    ].join(', '),
   ])
   const going = verdicts.filter(({ keep }) => keep.length === 0).length
   const names = Object.entries(frees).filter(([, bytes]) => bytes > 0)

@@ -27,7 +27,7 @@ import { findTarget, mustBeWritable } from './target.ts'
 export const undoRewindCommand = (exit: Exit): Command =>
   command('undo-rewind')
     .description(
-      'Restore the values that the last load_state_dict() or resume() of an ended run discarded. Steps ' +
+      'Restore the values and artifact versions that the last rewind of an ended run discarded. Steps ' +
         'that were logged again keep their newer values. Run it again to undo the rewind before that one.',
     )
     .argument('<RUN>', 'Run to restore')
@@ -79,7 +79,8 @@ function appendUndo(ledger: Ledger, run: string): Rewind {
   const state = restoreReadState(ledger)
   for (const entry of ledger.entries(state.pos + 1)) state.apply(entry)
   const hasEffect = ({ rule, resolved }: Rewind): boolean =>
-    (rule !== 'state' || resolved?.saver != null) && (resolved?.cut.points !== 0 || resolved.records.size > 0)
+    (rule !== 'state' || resolved?.saver != null) &&
+    (resolved?.cut.points !== 0 || resolved.records.size > 0 || resolved.cut.versions !== undefined)
   const [rewind] = [...state.timeline.inForce.values()]
     .flatMap((ofRole) => ofRole.findLast(hasEffect) ?? [])
     .sort((a, b) => b.time - a.time)

@@ -3,19 +3,26 @@ import { greatest } from '../../base/extremes.ts'
 import { parseState, stateId, type RunState } from '../../record/run-state.ts'
 import { groupBy } from '../../state/group-by.ts'
 import { precedes } from '../../state/membership/launches.ts'
-import { firstOf, isOver, launchOf, type Launch, type Member, type Stretch } from '../../state/model.ts'
+import { firstOf, isOver, launchOf } from '../../state/model.ts'
+import type { Launch, Member, Rewind, Stretch } from '../../state/model.ts'
 import { discards, inForce } from '../../state/rewinds/cuts.ts'
 import type { Cut } from '../../state/types.ts'
 import { findCheckpoints } from './checkpoints.ts'
 import { cutOf, timedOf, type Timed } from './core-cut.ts'
-import { keptRecords, keptSteps, type Checkpoint, type Mark, type Reading } from './core-kept.ts'
+import { highestStepsOf, keptRecords, keptSteps, type Checkpoint, type Mark, type Reading } from './core-kept.ts'
 import { firstPosOf, limitsAfter, narrowed, type Moment, type Named, type Scope } from './core-scope.ts'
 import { limitsAt, readNamed } from './scan.ts'
+import { abandonedAfterState } from './versions.ts'
 
-/** @param loads What each process has loaded, in order. Null if no state is of this run and role. */
+/**
+ * Null if no state is of this run and role.
+ * @param loads What each process has loaded, in order.
+ * @param rewind Absent for a fork, which abandons no versions.
+ */
 export function* cutAtStates(
   scope: Scope,
   loads: readonly (readonly RunState[])[],
+  rewind?: Rewind,
 ): Generator<void, Cut | null> {
   const checkpoints = yield* findCheckpoints(scope, loads)
   const [first, last] = [checkpoints[0], checkpoints.at(-1)]
@@ -36,7 +43,7 @@ export function* cutAtStates(
   const recordsOf = (all: readonly Named[]): ((one: Named) => boolean)[] =>
     readings.map((reading, i) => {
       const [isKept, undone] = [keptRecords(reading, all), i === 0 ? [] : inForce(reading.earlier)]
-      return (one) => isKept(one) && !undone.some((rewind) => discards(rewind, one.member, one.seq))
+      return (one) => isKept(one) && !undone.some((other) => discards(other, one.member, one.seq))
     })
   const named = yield* readNamed(scope, Math.min(first.from, firstPosOf([first.launch])))
   const discarded = [...groupBy(named, ({ name }) => name).values()].flatMap((all) => {
@@ -59,6 +66,7 @@ export function* cutAtStates(
     seq === null && member.unpack().ended !== null && (!isOver(member) || member.unpack().skips > 0)
   return {
     ...cutOf(later, timed, limitsOf, discarded),
+    ...(rewind && (yield* abandonedAfterState(scope, rewind, last))),
     step: null,
     saved: {
       member: member.index,
@@ -78,7 +86,8 @@ function* readAround(scope: Scope, checkpoint: Checkpoint): Generator<void, Read
   const savedSteps =
     savers.size === 1 ? completeSteps : yield* limitsAt(narrowed(scope, savers), saved, families)
   const limitThen = limitsAfter(state, launch.role, earlier)
-  return { ...checkpoint, reaches, saved, savedSteps, complete, completeSteps, limitThen }
+  const highestSteps = highestStepsOf({ launch, complete, completeSteps }, families)
+  return { ...checkpoint, reaches, saved, savedSteps, complete, completeSteps, highestSteps, limitThen }
 }
 
 /** When its savers took their states, and when it was complete. A process's own call orders its records. */

@@ -40,7 +40,8 @@ export function* findCheckpoints(
     const ofLaunch = marks.filter(({ member }) => member.launch === launch && launch.kind !== 'pool')
     const later = yield* laterCalls(scope, savers, ofLaunch, last.time, from)
     const all = [...ofLaunch.filter(({ time }) => time < last.time), ...own, ...later.marks]
-    checkpoints.push({ ...later, launch, savers, marks: all, earlier: earlierOf(last), from })
+    const laterStates = ofLaunch.filter(({ time }) => time >= last.time)
+    checkpoints.push({ ...later, launch, savers, marks: all, laterStates, earlier: earlierOf(last), from })
   }
   return checkpoints
 }
@@ -102,7 +103,7 @@ function* findMarks(
   const found = new Map<string, Mark>()
   for (const state of states) {
     const [id, member] = [stateId(state), byInstance.get(state.instance)]
-    if (member !== undefined) found.set(id, { id, member, seq: null, time: state.time + member.clock.offset })
+    if (member !== undefined) found.set(id, markOf(state, member, null, state.time))
   }
   const ids = new Set(states.map(stateId))
   // A fork has copied its parent's records under other instance IDs.
@@ -119,6 +120,15 @@ function* findMarks(
   return { marks: marks.sort((a, b) => a.time - b.time), found, from }
 }
 
+/** A rank above 0 that logs without steps has counted another step than the stored one. */
+const markOf = (state: RunState, member: Member, seq: number | null, time: number): Mark => ({
+  id: stateId(state),
+  member,
+  seq,
+  time: time + member.clock.offset,
+  nextStep: state.rank === undefined ? (state.step ?? Infinity) : Infinity,
+})
+
 function* readMarks(
   scope: Scope,
   from: number,
@@ -134,8 +144,7 @@ function* readMarks(
       for (const { seq, time, body } of payloads.filter(({ kind }) => kind === Kind.checkpoint)) {
         const { state: text, ...record } = jsonOf(body) as Partial<Bodies['checkpoint']>
         const state = parseState(text)
-        if (state !== null)
-          marks.push({ ...record, id: stateId(state), member, seq, time: time + member.clock.offset })
+        if (state !== null) marks.push({ ...record, ...markOf(state, member, seq, time) })
       }
     },
   )

@@ -35,6 +35,7 @@ export function checkCut(state: State, { launch }: Rewind, cut: Cut): void {
     reached(index)
     assert(runs.flat().every(isCount), 'a cut names records by their sequence numbers')
   }
+  for (const [index] of cut.versions ?? []) reached(index)
   if (saved !== undefined) {
     memberAt(state.roster.list, saved.member)
     assert(step === null, 'a cut at a state has no common step')

@@ -58,22 +58,32 @@ export function namesOf({ families }: { families: readonly Family[] }): string {
   return metrics.length === 1 ? name : `${name} and ${metrics.length - 1} more`
 }
 
-/** `rewind` has its new cut. The line is absent if it discards nothing. */
-export function discardedBy({ state, earlier }: Scope, rewind: Rewind): Pick<Cut, 'points' | 'line'> {
+/** The steps above `kept` and up to `had` that a rewind discards. `rewind` has its new cut. */
+export function* discardedSteps(
+  { state, earlier }: Scope,
+  rewind: Rewind,
+): Generator<{ family: Family; stretch: Stretch; kept: number; had: number }> {
   const { role } = rewind.launch
   const others = inForce([...earlier, rewind]).slice(0, -1)
   const [before, after] = [cutsAfter(state, role, others), cutsAfter(state, role, [...others, rewind])]
-  const ranges = new Map<Family, [first: number, last: number]>()
-  let points = 0
   for (const [family, cuts] of after) {
     const old = before.get(family) ?? null
-    for (const { member, pass, steps } of affected(family, old, cuts)) {
+    for (const stretch of affected(family, old, cuts)) {
+      const { member, pass, steps } = stretch
       const [kept, had] = [limitUnder(cuts, member, pass), steps.floor(limitUnder(old, member, pass))]
-      if (had <= kept) continue
-      const [first, last] = ranges.get(family) ?? [Infinity, -1]
-      ranges.set(family, [Math.min(first, steps.ceiling(kept + 1)), Math.max(last, had)])
-      points += family.metrics.length * steps.countBetween(kept, had)
+      if (had > kept) yield { family, stretch, kept, had }
     }
+  }
+}
+
+/** `rewind` has its new cut. The line is absent if it discards nothing. */
+export function discardedBy(scope: Scope, rewind: Rewind): Pick<Cut, 'points' | 'line'> {
+  const ranges = new Map<Family, [first: number, last: number]>()
+  let points = 0
+  for (const { family, stretch, kept, had } of discardedSteps(scope, rewind)) {
+    const [first, last] = ranges.get(family) ?? [Infinity, -1]
+    ranges.set(family, [Math.min(first, stretch.steps.ceiling(kept + 1)), Math.max(last, had)])
+    points += family.metrics.length * stretch.steps.countBetween(kept, had)
   }
   const byRange = [
     ...groupBy(ranges, ([, [first, last]]) =>

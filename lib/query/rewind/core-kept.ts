@@ -2,11 +2,11 @@
 import { greatest, least } from '../../base/extremes.ts'
 import type { Bodies } from '../../record/index.ts'
 import { groupBy } from '../../state/group-by.ts'
-import { nameOf, type Launch, type Member, type Rewind, type Stretch } from '../../state/model.ts'
-import type { LimitOf } from '../../state/rewinds/axes.ts'
+import { nameOf, type Family, type Launch, type Member, type Rewind, type Stretch } from '../../state/model.ts'
+import { isAutomatic, type LimitOf } from '../../state/rewinds/axes.ts'
 import { passOf } from '../../state/rewinds/passes.ts'
 import type { Timed } from './core-cut.ts'
-import { isNamedAfter, type Moment, type Named, type Scope } from './core-scope.ts'
+import { isNamedAfter, stretchesOf, type Moment, type Named, type Scope } from './core-scope.ts'
 
 /** A call of `state_dict()`. */
 export interface Mark extends Omit<Bodies['checkpoint'], 'state'> {
@@ -16,6 +16,8 @@ export interface Mark extends Omit<Bodies['checkpoint'], 'state'> {
   seq: number | null
   /** By the aggregator's clock. */
   time: number
+  /** The first step that its process had not reached. Infinity if it is not known. */
+  nextStep: number
 }
 
 /** Loaded states of one launch with no rewind between them. */
@@ -25,6 +27,8 @@ export interface Checkpoint {
   savers: Map<Member, Mark>
   /** The calls of its launch, in order, as far as they were read. The last one completed it. */
   marks: Mark[]
+  /** The calls of its launch after those of its savers, in order. */
+  laterStates: Mark[]
   /** The rewinds that had happened by then. */
   earlier: Rewind[]
   /** No earlier entry has a record that came after it. */
@@ -41,6 +45,7 @@ export interface Reading extends Checkpoint, Pick<Scope, 'reaches'> {
   /** … and the same for all stretches, when it was complete. */
   complete: Moment
   completeSteps: ReadonlyMap<Stretch, number>
+  highestSteps: ReadonlyMap<Member, number>
   /** What the rewinds before it had left. */
   limitThen: LimitOf
 }
@@ -56,7 +61,11 @@ const passAt = (moment: Moment, member: Member): number =>
   member.turns.findLastIndex(({ seq, time }) => !moment.isAfter(member, 0, seq, time)) + 1
 
 /** Rows are formed of these passes. Earlier ones are kept whole, and later ones began after it. */
-const isCurrent = ({ launch, complete }: Reading, member: Member, pass: number): boolean =>
+const isCurrent = (
+  { launch, complete }: Pick<Reading, 'launch' | 'complete'>,
+  member: Member,
+  pass: number,
+): boolean =>
   member.launch === launch && pass === passAt(complete, member)
 
 const topAt = (steps: ReadonlyMap<Stretch, number>, one: Stretch): number =>
@@ -91,12 +100,40 @@ function ofSaver(
   }
 }
 
+/**
+ * The step after which another rank's stretch is ahead of a saver, whose last step of that family is `last`.
+ * Ranks may log a metric at steps of their own, such as the ends of episodes. Such a value is not ahead if
+ * the saver has passed its step without logging one.
+ */
+function lastBeforeAhead(reading: Reading, { nextStep }: Mark, last: number, stretch: Stretch): number {
+  // Without the saver's step, a further call of a lower rank may be an evaluation at the same batch.
+  if (last < 0 || nextStep === Infinity) return Infinity
+  const countsEpochs = stretch.isBehind && (reading.highestSteps.get(stretch.member) ?? -1) >= nextStep
+  return countsEpochs ? last : Math.max(last, nextStep - 1)
+}
+
+/** The highest step of each process of its launch when the checkpoint was complete. */
+export function highestStepsOf(
+  reading: Pick<Reading, 'launch' | 'complete' | 'completeSteps'>,
+  families: readonly Family[],
+): Map<Member, number> {
+  const highest = new Map<Member, number>()
+  for (const family of families.filter((one) => !isAutomatic(one))) {
+    for (const one of stretchesOf(family, (launch) => launch === reading.launch)) {
+      if (!isCurrent(reading, one.member, one.pass)) continue
+      highest.set(one.member, Math.max(topAt(reading.completeSteps, one), highest.get(one.member) ?? -1))
+    }
+  }
+  return highest
+}
+
 /** The last step that it keeps of each stretch of a family. */
 export function keptSteps(reading: Reading, timed: Timed): (stretch: Stretch) => number {
   const byMember = groupBy(timed.stretches, ({ member }) => member)
-  const savers = [...reading.savers.values()].map((mark) =>
-    ofSaver(reading, timed, mark, byMember.get(mark.member) ?? []),
-  )
+  const savers = [...reading.savers.values()].map((mark) => ({
+    ...ofSaver(reading, timed, mark, byMember.get(mark.member) ?? []),
+    mark,
+  }))
   const last = greatest(savers.map((saver) => saver.last))
   const begun = timed.stretches
     .filter(({ member, pass }) => isCurrent(reading, member, pass))
@@ -108,8 +145,13 @@ export function keptSteps(reading: Reading, timed: Timed): (stretch: Stretch) =>
     savers.every(({ since }) => since.some(({ steps }) => steps.has(step)))
   const hasBegun = (step: number): boolean =>
     pending.has(step) || begun.some(({ steps, top }) => step <= top && steps.has(step))
-  const lastKept = ({ steps }: Stretch): number => {
-    let step = steps.floor(highest)
+  const lastKept = (stretch: Stretch): number => {
+    const { steps, member } = stretch
+    const isOtherRank = reading.launch.kind !== 'pool' && !reading.savers.has(member) && steps.top > last
+    const limit = isOtherRank
+      ? greatest(savers.map((saver) => lastBeforeAhead(reading, saver.mark, saver.last, stretch)))
+      : Infinity
+    let step = steps.floor(Math.min(highest, limit))
     while (step > last && (isLoggedLater(step) || !hasBegun(step))) step = steps.floor(step - 1)
     return step
   }

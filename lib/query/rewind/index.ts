@@ -15,6 +15,9 @@ import { cutAtStep } from './by-step.ts'
 import { discardedBy } from './core-cut.ts'
 import { limitsAfter, type Scope } from './core-scope.ts'
 import { scoresOf, stepOfState } from './core-scores.ts'
+import { abandonedAfterStep } from './versions.ts'
+
+const ABANDONED = 'the artifact versions of the discarded steps are abandoned, so "latest" skips them.'
 
 /** The oldest rewind that needs a note, because later ones build on what it leaves. */
 export const nextRewind = ({ timeline }: State): Rewind =>
@@ -44,11 +47,12 @@ export function* resolveRewind(ledger: Ledger, state: State, rewind: Rewind): Ge
   // Evaluations that came after the first note are of the new checkpoints.
   const scores = scored.scores && (rewind.resolved?.cut.scores ?? scored.scores)
   const { points, line } = discardedBy(scope, applied)
+  const { versions } = rule === 'state' ? cut : yield* abandonedAfterStep(scope, applied)
   const undo =
     line && `To undo this once the run has ended: rankzero undo-rewind ${ledger.meta()['run'] ?? 'RUN'}`
-  const lines = [line, cut.line, scored.line].filter((one) => one !== undefined)
+  const lines = [line, cut.line, scored.line, versions && ABANDONED].filter((one) => one !== undefined)
   const told = lines.length > 0 ? [lines.join(' Also, '), undo].join(' ').trim() : undefined
-  return noteOf(rewind, scope.pos, { ...cut, scores, points, line: told })
+  return noteOf(rewind, scope.pos, { ...cut, scores, points, versions, line: told })
 }
 
 /** For a reader, whose state is its own: the aggregator may have been killed before it stored a note. */
@@ -74,8 +78,9 @@ function scopeOf(ledger: Ledger, state: State, rewind: Rewind): Scope {
   return { ledger, state, pos: state.pos, launch, roles: [launch.role], families, earlier, reaches, limitOf }
 }
 
-function* ofStates(scope: Scope, { loads, state }: Rewind): Generator<void, Cut> {
-  const cut = yield* cutAtStates(scope, [...new Set(loads.values())])
+function* ofStates(scope: Scope, rewind: Rewind): Generator<void, Cut> {
+  const { loads, state } = rewind
+  const cut = yield* cutAtStates(scope, [...new Set(loads.values())], rewind)
   if (cut !== null) return cut
   const { run, role } = present(state, 'a rewind to a state has one')
   const isOfRole = scope.roles.includes(role)

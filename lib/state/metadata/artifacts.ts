@@ -7,6 +7,7 @@
  * mixed with parts from before, and a whole version is never replaced by one that is not.
  */
 import { greatest } from '../../base/extremes.ts'
+import { digestReference } from '../../artifact/core-names.ts'
 import { ARTIFACTS_SHOWN_MAX, ARTIFACT_SKIPPED_MAX } from '../../artifact/limits.ts'
 import { sha256 } from '../../rank/sha256.ts'
 import {
@@ -64,7 +65,7 @@ export interface DueVersion extends Pick<
 }
 
 const idOf = (of: string, seq: number): string => `${of} ${seq}`
-const referenceTo = ({ name, version }: CommittedVersion): string => `${name}:${version}`
+const referenceTo = ({ name, version }: CommittedVersion | CompleteVersion): string => `${name}:${version}`
 
 /** Bounds the memory for the calls of a process whose records were lost. */
 const CALLS_MISSED_MAX = 100_000
@@ -165,6 +166,16 @@ export class Artifacts {
       }
       return []
     })
+  }
+
+  get hasCalls(): boolean {
+    return this.groups.size > 0
+  }
+
+  /** `name:3` for a digest reference to a version of this run. Any other reference is returned as it is. */
+  numberOf(reference: string): string {
+    const found = this.complete.findLast(({ name, digest }) => digestReference(name, digest) === reference)
+    return found === undefined ? reference : referenceTo(found)
   }
 
   /** A call until it has a complete version, and then that. Null if its record has not arrived. */

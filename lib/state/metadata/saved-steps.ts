@@ -55,6 +55,9 @@ export class SavedSteps {
   /** Saved steps whose metrics may have changed. Whoever stores the metrics removes the step. */
   readonly stale = new Set<number>()
   readonly rewinds: Rewind[] = []
+  /** By `name:3`: the last call of each commit of a version that this run has created. */
+  readonly calls = new Map<string, Moment[]>()
+  commitCount = 0
   /** One array for all spans, because every snapshot holds them. */
   private spans = new Float64Array(0)
   private used = 0
@@ -62,9 +65,11 @@ export class SavedSteps {
   private batches = 0
   private records = 0
 
-  saved({ name, version, step, at, missing }: CommittedVersion, calls: readonly Moment[]): void {
+  saved({ name, version, step, at, missing, isReused }: CommittedVersion, calls: readonly Moment[]): void {
+    const [id, by] = [`${name}:${version}`, lastOf(calls)]
+    this.commitCount++
+    if (by !== undefined && isReused !== true) this.calls.set(id, [...this.calls.get(id) ?? [], by])
     if (step === null) return
-    const by = lastOf(calls)
     const saves = this.saves.get(step) ?? []
     const known = saves.find((save) => save.name === name && save.version === version)
     if (known === undefined) saves.push({ name, version, at, missing, by })

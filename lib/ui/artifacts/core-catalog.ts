@@ -1,5 +1,5 @@
 /** The registry at one moment, without metrics and files: small enough to keep for all versions. Pure. */
-import { LATEST } from '../../artifact/core-names.ts'
+import { isAbandoned, LATEST } from '../../artifact/core-names.ts'
 import { collectionOf, labelerOf, lookupIn, type Lookup } from '../../artifact/core-projects.ts'
 import type { Change, Input, NameRow, VersionRow } from './types.ts'
 
@@ -30,7 +30,9 @@ export class Catalog {
     this.versions = [...entries.values()].filter(({ isRemoved }) => !isRemoved).reverse()
     this.lookup = lookupIn([...entries.values()], ({ aliases }, alias) => aliases.includes(alias))
     this.#collections = [...indexBy(this.versions, (entry) => [collectionOf(entry)]).values()]
-    for (const own of this.#collections) own.find(({ missing }) => missing === '')?.aliases.unshift(LATEST)
+    for (const own of this.#collections) {
+      own.find((entry) => entry.missing === '' && !isAbandoned(entry))?.aliases.unshift(LATEST)
+    }
   }
 
   /** The name with the newest version is first. A name that projects share is listed as `project/name`. */

@@ -1,5 +1,6 @@
 /** The tables that several pages of artifacts share. */
 import type { ComponentChildren, JSX } from 'preact'
+import { ABANDONED_TAG, isAbandoned } from '../../../artifact/core-names.ts'
 import { ARTIFACT_ROWS_SHOWN } from '../../limits.ts'
 import type { Change, Paged, VersionRow } from '../../artifacts/types.ts'
 import { numberText } from '../../model/core-axis.ts'
@@ -66,8 +67,10 @@ export const Labels = ({ aliases, tags, missing }: VersionRow): JSX.Element => (
     {missing !== '' && (
       <em>⚠ incomplete: {/[-,]/.test(missing) ? `ranks ${missing} are` : `rank ${missing} is`} missing</em>
     )}
+    {isAbandoned({ tags }) && <em>⚠ abandoned by a rewind</em>}
     {aliases.map((alias) => <mark key={alias} class="alias">{alias}</mark>)}
-    {Object.entries(tags).map(([key, value]) => <mark key={key}>{key}={value}</mark>)}
+    {Object.entries(tags).filter(([key]) => key !== ABANDONED_TAG)
+      .map(([key, value]) => <mark key={key}>{key}={value}</mark>)}
   </span>
 )
 

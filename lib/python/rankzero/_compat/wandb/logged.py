@@ -114,7 +114,7 @@ class Logged:
             self._given_aliases = []
             if self._rankzero.is_stored():
                 facts = self._rankzero.facts
-                latest = ["latest"] if facts["version"] == facts["numbers"][-1] else []
+                latest = ["latest"] if facts["isLatest"] else []
                 self._given_aliases = [*map(original, facts["aliases"]), *latest]
         return self._given_aliases
 

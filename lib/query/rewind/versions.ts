@@ -1,0 +1,154 @@
+/** Reads what decides which artifact versions a rewind abandons. The rule is in core-abandoned.ts. */
+import { entriesWith, payloadTopic } from '../../derived/positions.ts'
+import { saidOf, useOf } from '../../record/artifact.ts'
+import { Kind } from '../../record/index.ts'
+import { groupBy } from '../../state/group-by.ts'
+import { precedes } from '../../state/membership/launches.ts'
+import { correctedTime, type Moment } from '../../state/metadata/saved-steps.ts'
+import { launchOf, type Member, type Rewind, type Shape } from '../../state/model.ts'
+import { jsonOf } from '../../state/payload.ts'
+import { isAutomatic } from '../../state/rewinds/axes.ts'
+import { passOf } from '../../state/rewinds/passes.ts'
+import type { Cut } from '../../state/types.ts'
+import { compare } from '../core-step-metrics.ts'
+import { judgeAfterState, judgeAfterStep, type ArtifactCall, type Verdict } from './core-abandoned.ts'
+import { discardedSteps } from './core-cut.ts'
+import type { Checkpoint, Mark } from './core-kept.ts'
+import { narrowed, shapesOf, type Scope } from './core-scope.ts'
+import { batchesIn, readRecords } from './scan.ts'
+
+type Abandoned = Pick<Cut, 'versions'>
+
+/** A call of `use()`. `version`: a number or digest reference. */
+interface Use extends Moment {
+  version: string
+}
+
+/** For a rewind to the states of `checkpoint`. */
+export function* abandonedAfterState(
+  scope: Scope,
+  rewind: Rewind,
+  checkpoint: Checkpoint,
+): Generator<void, Abandoned> {
+  if (!scope.state.artifacts.hasCalls) return {}
+  const { launch, savers, laterStates, earlier, from } = checkpoint
+  const { calls, uses } = yield* readCalls(scope, rewind, from)
+  const state = [...savers.values()].reduce((a, b) => (b.time > a.time ? b : a))
+  const isAfterState = (one: Moment): boolean => compare(momentOf(savers.get(one.member) ?? state), one) < 0
+  const advance = yield* firstRecord(narrowed(scope, savers), from, (record, _, step) => {
+    const mark = savers.get(record.member) ?? state
+    const hasGoneBack = passOf(record.member, record.seq) > passOf(mark.member, mark.seq ?? Infinity)
+    return isAfterState(record) && (step >= mark.nextStep || hasGoneBack)
+  })
+  const nextState = laterStates
+    .map(momentOf)
+    .find((one) => advance !== null && savers.has(one.member) && compare(advance, one) < 0)
+  const since = scope.earlier.filter((one) => one.launch === launch && !earlier.includes(one))
+  const isOfOtherTraining = (call: ArtifactCall): boolean =>
+    precedes(launch, launchOf(call.member)) || since.some((one) => isAfterRewind(call, one))
+  const own = calls.filter((one) => one.member.launch === launch && isAfterState(one))
+  const { abandoned, held } = judgeAfterState(
+    own.filter((one) => !isOfOtherTraining(one)),
+    { nextStep: state.nextStep, advance, nextState: nextState ?? null },
+  )
+  return noteOf(scope, rewind, { abandoned: [...abandoned, ...calls.filter(isOfOtherTraining)], held }, uses)
+}
+
+/** For a rewind to a step, which has its new cut. */
+export function* abandonedAfterStep(scope: Scope, rewind: Rewind): Generator<void, Abandoned> {
+  const { artifacts, savedSteps } = scope.state
+  // A script that names metrics may only repeat an evaluation.
+  if (!artifacts.hasCalls || rewind.metrics !== null) return {}
+  const discarded = [...discardedSteps(scope, rewind)].filter(({ family }) => !isAutomatic(family))
+  const starts = new Map<number, number>()
+  for (const { stretch, kept } of discarded) {
+    const step = stretch.steps.ceiling(kept + 1)
+    starts.set(step, Math.min(stretch.member.unpack().pos, starts.get(step) ?? Infinity))
+  }
+  const from = [...starts].reduce((first, [step, pos]) => {
+    const span = savedSteps.spansOf(step).find(({ last }) => last >= pos)
+    return Math.min(first, Math.max(pos, span?.first ?? pos))
+  }, Infinity)
+  const byMember = groupBy(discarded, ({ stretch }) => stretch.member)
+  const advance = yield* firstRecord(narrowed(scope, byMember), from, ({ member, seq }, shape, step) =>
+    (byMember.get(member) ?? []).some(
+      ({ family, stretch, kept, had }) =>
+        kept < step && step <= had && stretch.pass === passOf(member, seq) && shape.families.includes(family),
+    ),
+  )
+  if (advance === null) return {}
+  const { calls, uses } = yield* readCalls(scope, rewind, advance.member.unpack().pos)
+  return noteOf(scope, rewind, judgeAfterStep(calls, rewind.step, advance), uses)
+}
+
+const momentAt = (member: Member, seq: number, time: number): Moment => ({
+  member,
+  seq,
+  time: time - member.clock.offset,
+})
+
+const momentOf = ({ member, seq, time }: Mark): Moment => momentAt(member, seq ?? Infinity, time)
+
+const isAfterRewind = (call: Moment, { callers, firstTime }: Rewind): boolean =>
+  callers.has(call.member) ? call.seq > (callers.get(call.member) ?? 0) : correctedTime(call) > firstTime
+
+/** The first of the script's own values that matches. */
+function* firstRecord(
+  scope: Scope,
+  from: number,
+  matches: (record: Moment, shape: Shape, step: number) => boolean,
+): Generator<void, Moment | null> {
+  let first: Moment | null = null
+  yield* readRecords(scope, from, shapesOf(scope.families), (shape, member, _, seq, step, time) => {
+    const record = momentAt(member, seq, time)
+    const isEarlier = first === null || compare(record, first) < 0
+    if (isEarlier && !shape.isAutomatic && matches(record, shape, step)) first = record
+  })
+  return first
+}
+
+/** The calls of `artifact()` that the rewind applies to, and those of `use()` that led up to it. */
+function* readCalls(
+  scope: Scope,
+  rewind: Rewind,
+  from: number,
+): Generator<void, { calls: ArtifactCall[]; uses: Use[] }> {
+  const calls: ArtifactCall[] = []
+  const uses: Use[] = []
+  yield* batchesIn(
+    scope,
+    entriesWith(scope.ledger, [payloadTopic(Kind.artifact)], from),
+    (member) => member.launch?.role === rewind.launch.role,
+    (member, { payloads }) => {
+      for (const { seq, time, body } of payloads.filter(({ kind }) => kind === Kind.artifact)) {
+        const [moment, record] = [{ member, seq, time }, jsonOf(body)]
+        const version = useOf(record)?.version
+        const isBeforeRewind = rewind.callers.has(member) && correctedTime(moment) <= rewind.time
+        if (version !== undefined && isBeforeRewind) uses.push({ ...moment, version })
+        const said = saidOf(record)
+        if (said === null || !scope.reaches(member, passOf(member, seq), seq)) continue
+        const step = said.step ?? said.current ?? null
+        calls.push({ ...moment, name: said.name, step, hasOwnStep: said.step !== null })
+      }
+    },
+  )
+  return { calls, uses }
+}
+
+/** Spares what the script has fetched in order to go back, unless another version is its checkpoint. */
+function noteOf(scope: Scope, rewind: Rewind, { abandoned, held }: Verdict, uses: readonly Use[]): Abandoned {
+  const { artifacts, savedSteps } = scope.state
+  const lastUses = new Map(uses.map((use) => [use.version.replace(/[:@].*/s, ''), use]))
+  const spared = [...lastUses].flatMap(([name, { member, version }]) => {
+    const saves = held.has(name) ? [] : (savedSteps.calls.get(artifacts.numberOf(version)) ?? [])
+    // A process that has trained since may have fetched it only at its start.
+    const hasTrained = passOf(member, rewind.callers.get(member) ?? 0) > 0
+    return saves.filter((save) => !hasTrained || save.member.launch === rewind.launch)
+  })
+  const isSpared = (call: ArtifactCall): boolean =>
+    spared.some(({ member, seq }) => member === call.member && seq === call.seq)
+  const versions = abandoned
+    .filter((call) => !isSpared(call))
+    .map(({ member, seq }): [number, number] => [member.index, seq])
+  return versions.length === 0 ? {} : { versions }
+}
