@@ -15,6 +15,7 @@ parser.add_argument("--after", help="a file that the late rank also waits for")
 parser.add_argument("--fails", type=int, help="the rank that fails at its first attempt")
 parser.add_argument("--pause", help="a file to wait for after two steps")
 parser.add_argument("--key", help="a key to resume")
+parser.add_argument("--resume", action="store_true", help="marks a retry")
 parser.add_argument("--then", help="the name of a second run")
 args = parser.parse_args()
 

@@ -5,7 +5,7 @@ import { training, TwoNodes } from './two-nodes.ts'
 
 const [BOTH, ALONE] = ['srun --overlap python job.py', { ranks: [0] }]
 const on = (node: number) => `srun -N1 -w h${node} python job.py`
-const RETRIED = `${BOTH} b --fails 1`
+const RETRIED = `${BOTH} b --fails 1 || ${BOTH} b --fails 1 --resume`
 
 it.for([
   ['only rank 0 names the stages', `${BOTH} a --naming rank-0; ${BOTH} b --naming rank-0 --late 0`, 'ab', ''],
@@ -14,7 +14,7 @@ it.for([
   ['two steps share their nodes', `${BOTH} a --late 0 & ${BOTH} b --late 1; wait`, 'ab', ''],
   ['the first step trains nothing', `srun true; ${BOTH} a`, 'a', ''],
   ['a command is repeated', `${BOTH} a; ${BOTH} a`, 'aa', ''],
-  ['a later stage fails on one node, and is retried', `${BOTH} a; ${RETRIED} || ${RETRIED}`, 'ab', ''],
+  ['a later stage fails on one node, and is retried', `${BOTH} a; ${RETRIED}`, 'ab', ''],
 ] as const)('gives each training one run if %s', async ([, script, names, alone], context) => {
   const nodes = await TwoNodes.make(context)
   nodes.write('stages.sh', script)
