@@ -30,12 +30,13 @@ const curve = (place: Scripts, metric: string): unknown[] =>
 
 const ATTEMPT_BY_STEP = upTo(20).map((step) => [step, Math.min(2, Math.floor(step / 5))])
 
-function expectHistory(place: Scripts, epochSteps: number[]): void {
+/** @param firstStep The step at which the framework logs its first update. */
+function expectHistory(place: Scripts, epochSteps: number[], firstStep = 0): void {
   expect(curve(place, 'attempt')).toEqual(ATTEMPT_BY_STEP)
   expect(curve(place, 'by_epoch')).toEqual(epochSteps.map((step, epoch) => [step, Math.min(2, epoch)]))
   expect(curve(place, 'doomed')).toEqual([])
   const crashes = place.status('k').findings!.filter(({ kind }) => kind === 'crash')
-  expect(crashes.map(({ step }) => step)).toEqual([8, 13])
+  expect(crashes.map(({ step }) => step)).toEqual([8 + firstStep, 13 + firstStep])
 }
 
 ofNewest('transformers', (scripts) => {
@@ -73,7 +74,7 @@ ofEachAge('transformers', (scripts, age) => {
   it('keeps what is logged after the checkpoint of an epoch, and after the best checkpoint', async () => {
     // Transformers 4.41 cannot load its own RNG state with the default of PyTorch 2.6 and later.
     await train(scripts(), 'transformers', age === 'oldest' ? { TORCH_FORCE_NO_WEIGHTS_ONLY_LOAD: '1' } : {})
-    expectHistory(scripts(), [1, 2, 3, 4])
+    expectHistory(scripts(), [1, 2, 3, 4], 1)
     expect(
       scripts()
         .rows('k', '--metric', 'train/loss')
