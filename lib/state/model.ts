@@ -456,7 +456,7 @@ export class Presence {
 }
 
 /** The calls with which the ranks of a launch go back once. `time` is that of the latest. */
-export interface Rewind extends Omit<Call, 'seq' | 'awaits'> {
+export interface Rewind extends Omit<Call, 'seq'> {
   launch: Launch
   firstTime: number
   /** The seq of each process's call. */

@@ -49,7 +49,8 @@ os.unlink("net.pt")
 it("wandb and comet_ml: another project's artifact needs that project's name", async () => {
   await run(`import rankzero
 rankzero.init(project="vision").artifact("net", b"weights").wait(60)`)
-  const attempts = (start: string, get: string) => run(`import sys
+  const attempts = (start: string, get: string) =>
+    run(`import sys
 ${start}
 for reference in ("net:latest", "vision/net:latest"):
     try: print(bool(${get}(reference)))

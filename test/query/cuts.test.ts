@@ -81,7 +81,11 @@ it.each([
     '01 loss 0-7, 01 reward 2, 1 reward 6, 1 loss 8-9, 1 reward 9, 0 save a | 0 load a',
     { loss: '11111111', reward: '..1...1' },
   ],
-  ['… nor in its count of episodes, if it is not ahead', '01 loss 0-7, 1 reward 0-2, 0 reward 0, 0 save a | 0 load a', { loss: '11111111', reward: '111' }],
+  [
+    '… nor in its count of episodes, if it is not ahead',
+    '01 loss 0-7, 1 reward 0-2, 0 reward 0, 0 save a | 0 load a',
+    { loss: '11111111', reward: '111' },
+  ],
   ['… whose own state is loaded too', '1 loss 0-5, 0 loss 0-2, 01 save a | 1 load a', { loss: '111111' }],
   ['a load without training', `${TWO_STATES} | 0 value a`, { loss: '111111' }],
   ['… and an evaluation', `${TWO_STATES}, 0 value a, 0 test 0-9`, { loss: '111111', test: '1111111111' }],

@@ -30,7 +30,9 @@ async function job(code: string): Promise<string> {
 const ledger = (): string => join(place.dir, place.runs()[0]!, 'ledger.sqlite')
 
 it('undo-rewind restores the history that a rewind to an early checkpoint has hidden', async () => {
-  const stderr = await job('train(0, 3); save(); train(3, 10); load(); run.log({"loss": 98, "test": 1}, step=2)')
+  const stderr = await job(
+    'train(0, 3); save(); train(3, 10); load(); run.log({"loss": 98, "test": 1}, step=2)',
+  )
   const [run] = place.runs()
   expect(stderr).toContain(
     `discarded steps 3 to 9 of loss. To undo this once the run has ended: rankzero undo-rewind ${run}`,

@@ -133,6 +133,8 @@ export function rowsToKeep({ checkpoint, ranks }: NonNullable<Job['loaded']>): S
       .every(({ time }) => time < takenAt || (time < completeAt && step < next))
   // Every rank logs episodes, so those of a rank that is ahead are cut.
   const isAhead = ({ metric, step }: Logged): boolean => metric === 'episode' && step >= next
-  const own = job.points.filter((one) => isComplete(one) && !isAhead(one)).map(({ metric, step }) => `${metric} ${step}`)
+  const own = job.points
+    .filter((one) => isComplete(one) && !isAhead(one))
+    .map(({ metric, step }) => `${metric} ${step}`)
   return new Set([...(job.loaded === null ? [] : rowsToKeep(job.loaded)), ...own])
 }

@@ -89,7 +89,9 @@ function isAfter(point: Logged, state: string, writers: readonly Writer[], all: 
     stateStep !== '' && step >= Number(stateStep) && point.writer !== saver && saved.some(isBefore)
   const isKept = (step: number): boolean =>
     saved.some((one) => one.step >= step && isBefore(one)) ||
-    (!isAhead(step) && !saved.some((one) => one.step === step) && series.some((one) => one.step === step && isBefore(one)))
+    (!isAhead(step) &&
+      !saved.some((one) => one.step === step) &&
+      series.some((one) => one.step === step && isBefore(one)))
   return !series.some(({ writer, step }) => writer === point.writer && step >= point.step && isKept(step))
 }
 

@@ -40,7 +40,12 @@ export class Trainer extends Sender {
   }
 
   /** `state_dict()`. */
-  save(step: number | null = null, pending: [number, string[]][] = [], updates?: number, rank?: number): string {
+  save(
+    step: number | null = null,
+    pending: [number, string[]][] = [],
+    updates?: number,
+    rank?: number,
+  ): string {
     const { instance, meeting, jobRole: role = 'default' } = this.origin
     const [ordinal, time] = [this.saves++, ++this.time]
     const who = { instance: instance.slice(0, 16), job: meeting.slice(0, 8), run: null, role }

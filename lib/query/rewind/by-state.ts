@@ -9,7 +9,14 @@ import { discards, inForce } from '../../state/rewinds/cuts.ts'
 import type { Cut } from '../../state/types.ts'
 import { findCheckpoints } from './checkpoints.ts'
 import { cutOf, timedOf, type Timed } from './core-cut.ts'
-import { highestStepsOf, keptRecords, keptSteps, type Checkpoint, type Mark, type Reading } from './core-kept.ts'
+import {
+  highestStepsOf,
+  keptRecords,
+  keptSteps,
+  type Checkpoint,
+  type Mark,
+  type Reading,
+} from './core-kept.ts'
 import { firstPosOf, limitsAfter, narrowed, type Moment, type Named, type Scope } from './core-scope.ts'
 import { limitsAt, readNamed } from './scan.ts'
 import { abandonedAfterState } from './versions.ts'

@@ -2,7 +2,14 @@
 import { greatest, least } from '../../base/extremes.ts'
 import type { Bodies } from '../../record/index.ts'
 import { groupBy } from '../../state/group-by.ts'
-import { nameOf, type Family, type Launch, type Member, type Rewind, type Stretch } from '../../state/model.ts'
+import {
+  nameOf,
+  type Family,
+  type Launch,
+  type Member,
+  type Rewind,
+  type Stretch,
+} from '../../state/model.ts'
 import { isAutomatic, type LimitOf } from '../../state/rewinds/axes.ts'
 import { passOf } from '../../state/rewinds/passes.ts'
 import type { Timed } from './core-cut.ts'
@@ -65,8 +72,7 @@ const isCurrent = (
   { launch, complete }: Pick<Reading, 'launch' | 'complete'>,
   member: Member,
   pass: number,
-): boolean =>
-  member.launch === launch && pass === passAt(complete, member)
+): boolean => member.launch === launch && pass === passAt(complete, member)
 
 const topAt = (steps: ReadonlyMap<Stretch, number>, one: Stretch): number =>
   one.steps.floor(steps.get(one) ?? Infinity)

@@ -69,7 +69,8 @@ function* readSurviving(
   const values = new Map<number, number>()
   for (let from = 0; from < Infinity;) {
     const collector = new Collector([metric], members, { from, bytesMax: EXPORT_BYTES_MAX, only: steps })
-    for (const _ of collect(ledger, { members, pos: state.pos }, collector)) yield 'busy'
+    const reading = collect(ledger, { members, pos: state.pos }, collector)
+    while (reading.next().done !== true) yield 'busy'
     const find = finder(collector, state.inside())
     for (const step of steps) {
       if (step < from || step >= collector.upTo) continue

@@ -137,7 +137,7 @@ export class Timeline {
     }
   }
 
-  private add(call: Omit<Call, 'seq' | 'awaits'>, launch: Launch): Rewind {
+  private add(call: Omit<Call, 'seq'>, launch: Launch): Rewind {
     // It needs no reading of the ledger, so it applies at once.
     const resolved = call.rule === 'explicit' ? resolvedOf({ ...NO_CUT, step: call.step }, []) : null
     const empty = { callers: new Map(), loads: new Map(), reach: Infinity }
@@ -192,7 +192,7 @@ export class Timeline {
   }
 
   private apply(member: Member, made: Call): void {
-    const { seq, awaits: _, ...call } = made
+    const { seq, ...call } = made
     const rewind = this.rewindOf(member, made) ?? this.add(call, launchOf(member))
     const { callers, loads } = rewind
     const states = [...(loads.get(member) ?? []), ...(call.state === null ? [] : [call.state])]

@@ -15,6 +15,7 @@ from ..._logger.config import Config
 from ..._logger.ended_runs import wait_until_readable
 from ..._logger.purpose import opening_for
 from ..._logger.status_file import read_status
+from ..._rank.select_run import RESUMING
 from ...errors import RankzeroError
 from ...types import Run as OurRun
 from ...types import SilentRun
@@ -23,7 +24,7 @@ from ..shims import say_once
 from . import media, sweeps
 from .config import WandbConfig
 from .history import History
-from .identity import RESUMING, Target, by_id, choices_of, forget_id, setting_of, target_of
+from .identity import Target, by_id, choices_of, forget_id, setting_of, target_of
 from .metrics import Definitions, Metric
 from .names import Error, is_disabled
 from .stored_settings import stored_project
