@@ -58,11 +58,9 @@ function projectOf(file: string): string {
 // More workers than cores, because real processes also wait. Every test has directories, ports and hosts
 // of its own, and none asserts a time that another one's work could stretch.
 const together = { maxWorkers: tier === 'quick' ? 3 : 4, sequence: { groupOrder: 1 } }
-// Most code of a quick test runs too briefly to repay its optimization. Later versions of Node lack the flag.
-const execArgv = process.version.startsWith('v20.') ? ['--interrupt-budget=2000000'] : []
 const PROJECTS = {
   isolated: together,
-  shared: { ...together, isolate: false, execArgv, setupFiles: 'test/setup/shared-worker.ts' },
+  shared: { ...together, isolate: false, setupFiles: 'test/setup/shared-worker.ts' },
   alone: { maxWorkers: 1, sequence: { groupOrder: 2 } },
 }
 

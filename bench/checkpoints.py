@@ -14,13 +14,14 @@ import shutil
 import subprocess
 import sys
 import time
-from typing import Any, Callable, Optional
+from collections.abc import Callable
+from typing import Any
 
 CHECKPOINT = "checkpoint"
 WAIT_S = 60
 
 # How to log a checkpoint, wait until it is stored (None: the call has stored it), and end.
-Peer = tuple[Callable[[int], Any], Optional[Callable[[Any], None]], Callable[[], Any]]
+Peer = tuple[Callable[[int], Any], Callable[[Any], None] | None, Callable[[], Any]]
 
 
 def begin_rankzero(_store: str, policy: str) -> Peer:

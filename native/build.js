@@ -18,7 +18,7 @@ const cc = process.env.CC || 'cc'
 function libraryArguments(output, sources, extra) {
   const link = process.platform === 'darwin' ? ['-undefined', 'dynamic_lookup'] : []
   return [
-    '-std=gnu11', '-O2', '-Wall', '-Wextra', '-fPIC', '-shared', '-fvisibility=hidden',
+    '-std=gnu23', '-O2', '-Wall', '-Wextra', '-fPIC', '-shared', '-fvisibility=hidden',
     ...extra, ...link, '-o', output, ...sources.map((name) => join(here, name)),
   ]
 }

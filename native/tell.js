@@ -1,5 +1,5 @@
 /**
- * npm keeps what scripts of packages print to itself, unless they fail. Who waits for minutes must hear why,
+ * npm keeps what scripts of packages print to itself, unless they fail. A user must see these messages,
  * so this writes where npm itself writes.
  */
 import { closeSync, fstatSync, openSync, readFileSync, writeSync } from 'node:fs'

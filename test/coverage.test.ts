@@ -82,7 +82,7 @@ it.each([
   'shows the rank that caused it',
   'never waits for the network',
   'even if processes die by `kill -9`',
-  'Python 3.8 or newer',
+  'Python 3.11 or newer',
   'or mpirun',
   'horovodrun',
   'a preempted job',

@@ -67,7 +67,7 @@ afterAll(async () => {
 /** Types the commands of a block into one shell; each one's output and exit status. */
 async function type(commands: readonly string[]): Promise<{ output: string; status: number }[]> {
   // Runs of its own, so that `latest` is the reader's.
-  const isDemo = commands.some((command) => /rankzero demo$|^npx tsx (train|launch)\.mts$/.test(command))
+  const isDemo = commands.some((command) => /rankzero demo$|^node (train|launch)\.mts$/.test(command))
   const script = commands.map((command) => `${command}\nprintf '\\n@@ %s\\n' $?\n`).join('')
   const env = {
     // As after `source bin/activate`.

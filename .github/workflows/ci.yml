@@ -14,7 +14,7 @@ jobs:
     timeout-minutes: 120
     container:
       # .ci/run needs root on Debian. The tests create namespaces and mounts, and keep journals in /dev/shm.
-      image: node:20-bookworm
+      image: node:26-trixie
       options: --privileged --init --shm-size 4g
     steps:
       - uses: actions/checkout@v5

@@ -1,7 +1,7 @@
 """Logs 20 metrics per step as fast as it can. usage: burst.py own|comet STEPS"""
 
 import sys
-from typing import Callable
+from collections.abc import Callable
 
 import rankzero
 

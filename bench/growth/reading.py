@@ -1,8 +1,9 @@
 """Prints the time of reading through `wandb.Api()` as a multiple of rankzero's own reader."""
 
 import sys
+from collections.abc import Callable
 from time import perf_counter
-from typing import Any, Callable
+from typing import Any
 
 import rankzero
 import rankzero.wandb as wandb

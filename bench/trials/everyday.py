@@ -4,15 +4,16 @@ import ctypes
 import json
 import sys
 import time
+from collections.abc import Callable
 from glob import glob
 from importlib import import_module
 from statistics import median
-from typing import Any, Callable, Dict
+from typing import Any
 
 ROUNDS = 15
 
 
-def cpu_micros(calls: Dict[str, Callable[[], Any]], repeats: int) -> Dict[str, float]:
+def cpu_micros(calls: dict[str, Callable[[], Any]], repeats: int) -> dict[str, float]:
     """The calling thread's CPU time for each call. They take turns, so that they share the noise."""
 
     def timed(call: Callable[[], Any]) -> float:
@@ -25,7 +26,7 @@ def cpu_micros(calls: Dict[str, Callable[[], Any]], repeats: int) -> Dict[str, f
     return {name: median(each[name] for each in rounds) for name in calls}
 
 
-def scalars(library: str) -> Dict[str, float]:
+def scalars(library: str) -> dict[str, float]:
     make = getattr(import_module(library), "tensor" if library == "torch" else "float32")
     run, values = import_module("rankzero").init(), {"m%d" % i: make(i / 7) for i in range(10)}
     calls = {
@@ -35,11 +36,11 @@ def scalars(library: str) -> Dict[str, float]:
     return cpu_micros(calls, 1000)
 
 
-def cuda(count: str) -> Dict[str, float]:
+def cuda(count: str) -> dict[str, float]:
     torch, run = import_module("torch"), import_module("rankzero").init()
     values = {"m%d" % i: torch.ones((), device="cuda") for i in range(int(count))}
     counter, pinned = ctypes.CDLL("libcuda.so.1").cudasim_count, torch.empty(len(values), pin_memory=True)
-    calls: Dict[str, Callable[[], Any]] = {
+    calls: dict[str, Callable[[], Any]] = {
         "rankzero": lambda: run.log(values),
         "baseline": lambda: pinned.copy_(torch.stack(list(values.values())), non_blocking=True),
     }

@@ -8,7 +8,7 @@ import json
 import socket
 import sys
 import time
-from typing import Iterator
+from collections.abc import Iterator
 
 import torch
 import torch.distributed as dist

@@ -3,9 +3,9 @@
 import json
 import sys
 import time
+from collections.abc import Callable
 from pathlib import Path
 from statistics import median
-from typing import Callable, Dict, List
 
 import rankzero
 
@@ -21,8 +21,8 @@ def loop(run: rankzero.Run) -> None:
     Path("stopped").write_text(str(1000 * time.time()))
 
 
-def median_micros(calls: Dict[str, Callable[[], object]]) -> Dict[str, float]:
-    times: Dict[str, List[float]] = {name: [] for name in calls}
+def median_micros(calls: dict[str, Callable[[], object]]) -> dict[str, float]:
+    times: dict[str, list[float]] = {name: [] for name in calls}
     for _ in range(CALLS):
         for name, call in calls.items():
             start = time.perf_counter()

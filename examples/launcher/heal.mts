@@ -1,5 +1,5 @@
 // Heals a job: after a hang or a crash, it prints the culprit and restarts all workers in the same run.
-// usage: npx tsx heal.mts WORKERS python3 train.py
+// usage: node heal.mts WORKERS python3 train.py
 import { openSession } from 'rankzero/launch'
 import { read } from 'rankzero/read'
 

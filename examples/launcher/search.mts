@@ -1,6 +1,6 @@
 // Runs four trials of two ranks at once, and stops the worse half by their first merged validation loss.
 // The script must call should_stop().
-// usage: npx tsx search.mts python3 train.py
+// usage: node search.mts python3 train.py
 import { openSession } from 'rankzero/launch'
 import { read } from 'rankzero/read'
 

@@ -12,8 +12,6 @@ interface Words {
   command: string
   /** The addon does not load. */
   addon: string
-  /** This Node has no SQLite that loads. */
-  sqlite: string
   zeromq: string
   /** This Node is too old for us. */
   node: string
@@ -27,8 +25,7 @@ export interface Installation extends Words {
   path: string
 }
 
-const NEWER_NODE = 'use Node 22.13 or newer, which includes SQLite'
-const INSTALL_NODE = 'install Node 20.19, 22 or 24'
+const INSTALL_NODE = 'install Node 26 or newer'
 
 export function installation(path = ownFile('.')): Installation {
   const { version, installedBy } = manifestIn(path)
@@ -49,9 +46,9 @@ function manifestIn(path: string): Manifest {
 
 /** Node came with it, unless somebody names another. */
 function ofPip(version: string): Words {
-  const node = 'unset RANKZERO_NODE, or set it to the path of Node 22.13 or newer'
+  const node = 'unset RANKZERO_NODE, or set it to the path of Node 26 or newer'
   return {
-    command: 'rankzero', node, sqlite: node,
+    command: 'rankzero', node,
     addon: 'install a C compiler, then reinstall rankzero from its checkout',
     zeromq: 'reinstall rankzero from the same source with: pip install --force-reinstall',
     client: (python) => `${inShell(python)} -m pip install rankzero==${version}`,
@@ -63,7 +60,6 @@ function ofCheckout(path: string): Words {
   return {
     command: 'npx rankzero',
     addon: `install a C compiler, then: ${build}`,
-    sqlite: `run \`${build}\` with this Node, or ${NEWER_NODE}`,
     zeromq: `cd ${inShell(path)} && npm rebuild zeromq`,
     node: INSTALL_NODE,
     client: clientFrom(path),
@@ -75,7 +71,6 @@ function ofNpm(path: string): Words {
   return {
     command: isGlobal(path) ? 'rankzero' : 'npx rankzero',
     addon: `install a C compiler, then: ${rebuild} rankzero`,
-    sqlite: `run \`${rebuild} rankzero\` with this Node, or ${NEWER_NODE}`,
     zeromq: `${rebuild} zeromq`,
     node: INSTALL_NODE,
     client: clientFrom(path),

@@ -6,7 +6,6 @@ import { supersededAfterMerge } from '../query/core-repeats.ts'
 import { portions, type History } from '../query/history.ts'
 import { EXPORT_BYTES_MAX } from '../query/limits.ts'
 import { collect } from '../query/reading.ts'
-import { groupBy } from '../state/group-by.ts'
 import { isAccepted } from '../state/membership/members.ts'
 import type { Family, Member, Metric, Shape } from '../state/model.ts'
 import { passOf } from '../state/rewinds/passes.ts'
@@ -39,7 +38,7 @@ export class KeptPoints {
     this.#point = point
     const { families, merges } = history.metrics
     for (const family of families) {
-      const groups = groupBy(family.metrics, (metric) => (merges.applies(metric) ? metric : null))
+      const groups = Map.groupBy(family.metrics, (metric) => (merges.applies(metric) ? metric : null))
       const parts = [...groups.values()].map((metrics) => ({
         family,
         metrics,

@@ -117,14 +117,18 @@ export function dispatcherFor(
   tls: ConnectionOptions = {}, watch?: (connection: Socket) => void, proxyTrust = tls,
 ): Dispatcher {
   const proxy = proxyFor(server, env)
+  // Stalls are detected per connection, and HTTP/2 would put all requests on one.
+  const http1 = { allowH2: false }
   if (proxy === null) {
-    const connect = { ...options.connect, ...tls }
+    const connect = { ...options.connect, ...tls, ...http1 }
     const own = watch === undefined ? connect : watched(undici.buildConnector(connect), watch)
-    return new undici.Agent({ ...options, connect: own })
+    return new undici.Agent({ ...options, ...http1, connect: own })
   }
   const { secureContext } = proxyTrust
   const proxyTls = secureContext === undefined ? {} : { proxyTls: { secureContext } }
-  return new undici.ProxyAgent({ ...options, ...proxy, requestTls: tls, ...proxyTls })
+  // Without a tunnel, a proxy's refusal of a plain HTTP request would look like the server's.
+  const tunnel = { ...proxy, proxyTunnel: true }
+  return new undici.ProxyAgent({ ...options, ...http1, ...tunnel, requestTls: tls, ...proxyTls })
 }
 
 /** The default CAs, and those in these files or directories. @throws when one cannot be read. */

@@ -4,7 +4,6 @@ import { readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve, sep } from 'node:path'
 import { RUN } from '../backend/wandb/core-records.ts'
 import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
-import { groupBy } from '../state/group-by.ts'
 import { EVENT, SUMMARY_VALUE, VALUE } from './core-event-fields.ts'
 import { isCopyOf, prefixesOf } from './prefixes.ts'
 import { findInRecords, recordsOf } from './records.ts'
@@ -151,7 +150,7 @@ const whyUnreadable = (path: string, size: number): string =>
 
 /** Of copies of one file, the largest. The first record of a `.wandb` file names its run and start. */
 function distinct(probed: readonly Probed[], { onSkipped }: Listeners): SourceFile[] {
-  return [...groupBy(probed, ({ file }) => file.id).values()].flatMap((alike) => {
+  return [...Map.groupBy(probed, ({ file }) => file.id).values()].flatMap((alike) => {
     const kept: SourceFile[] = []
     for (const { format, file } of alike.toSorted((a, b) => b.file.size - a.file.size)) {
       const needsPrefixes = format === 'tensorboard' && kept.length > 0
@@ -165,11 +164,11 @@ function distinct(probed: readonly Probed[], { onSkipped }: Listeners): SourceFi
 }
 
 function wandbSources(probed: readonly Probed[], listeners: Listeners): Source[] {
-  const runs = [...groupBy(probed, ({ project, key }) => JSON.stringify([project, key])).values()]
+  const runs = [...Map.groupBy(probed, ({ project, key }) => JSON.stringify([project, key])).values()]
   // A file does not name the default entity, so it belongs to the only entity that is named.
   const byEntity = runs.flatMap((files) => {
     const named = files.toSorted((a, b) => Number(a.entity === '') - Number(b.entity === ''))
-    const entities = groupBy(named, ({ entity }) => entity)
+    const entities = Map.groupBy(named, ({ entity }) => entity)
     return entities.size === 2 && entities.has('') ? [named] : [...entities.values()]
   })
   return byEntity.map((same) => {
@@ -186,10 +185,10 @@ function eventSources(
 ): Source[] {
   const isHparams = ({ path, tag }: Probed): boolean =>
     tag.startsWith('_hparams_/') && /^\d{10}\.\d+$/.test(basename(dirname(path)))
-  const trials = groupBy(probed.filter(isHparams), ({ path }) => dirname(dirname(path)))
-  const directories = [...groupBy(probed, ({ path }) => dirname(path))]
+  const trials = Map.groupBy(probed.filter(isHparams), ({ path }) => dirname(dirname(path)))
+  const directories = [...Map.groupBy(probed, ({ path }) => dirname(path))]
   const owners = new Map(directories.map(([dir, files]) => [dir, seriesOwner(files, eventDirs)]))
-  const runs = groupBy(probed, (one) => {
+  const runs = Map.groupBy(probed, (one) => {
     const parent = dirname(dirname(one.path))
     // Several calls of `add_hparams` are the trials of a search, and stay separate runs.
     if (isHparams(one) && eventDirs.has(parent) && trials.get(parent)!.length === 1) {

@@ -30,7 +30,6 @@ import {
   type StoredFamily,
 } from '../query/charts/pyramid.ts'
 import { fill, Fold } from '../query/charts/record-buckets.ts'
-import { groupBy } from '../state/group-by.ts'
 import type { Family, Metric } from '../state/model.ts'
 import {
   PYRAMID_ARRAYS_MAX,
@@ -149,7 +148,7 @@ class PyramidWriter {
 
   #read(folds: readonly Fold[]): void {
     let arrays = 0
-    const portions = groupBy(folds, ({ metric }) => {
+    const portions = Map.groupBy(folds, ({ metric }) => {
       arrays += sumOf(metric.family.shapes, ({ ranks }) => ranks.length)
       return Math.floor(arrays / PYRAMID_ARRAYS_MAX)
     })

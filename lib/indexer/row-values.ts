@@ -10,7 +10,6 @@ import { columnsOf, ranksOf, sampleOf } from '../query/core-rows.ts'
 import type { History } from '../query/history.ts'
 import { collect } from '../query/reading.ts'
 import { Figures } from '../query/tables/core-figures.ts'
-import { groupBy } from '../state/group-by.ts'
 import type { Family, Metric } from '../state/model.ts'
 import { valueOf } from '../state/rows/mesh.ts'
 import { newSample, reduce, type View } from '../state/rows/reduce.ts'
@@ -43,7 +42,9 @@ export function computeRows(
     }),
   )
   // Grouping by length keeps one long range from dragging all other metrics through the whole run.
-  const byLength = groupBy(wanted, ({ range: [first, last] }) => Math.floor(Math.log2(last - first + 1) / 3))
+  const byLength = Map.groupBy(wanted, ({ range: [first, last] }) =>
+    Math.floor(Math.log2(last - first + 1) / 3),
+  )
   for (const similar of byLength.values()) {
     for (const span of union(similar.map(({ range }) => range))) {
       const inSpan = similar.filter(({ range }) => overlaps([span], range))

@@ -28,7 +28,7 @@ export function indexInWorker(ledger: Ledger, task: WorkerTask, signal: AbortSig
       let failure: Error | null = null
       signal.addEventListener('abort', terminate)
       worker
-        .on('error', (error) => {
+        .on('error', (error: Error) => {
           failure = error
         })
         .on('exit', () => {

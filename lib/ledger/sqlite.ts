@@ -1,16 +1,11 @@
 /**
- * The seam to SQLite: node:sqlite where Node has it, else better-sqlite3. Nothing else in rankzero names
- * either.
- *
- * In: a path and a busy time-out. Out: the few synchronous calls that ledger and lock need.
- * Invariant: errors of both libraries leave here as they came; `sqliteCode` gives them one name.
+ * The synchronous SQLite calls that the ledger and the lock need. No other module uses node:sqlite.
+ * Its errors pass through unchanged; `sqliteCode` names them.
  */
 import { accessSync, constants } from 'node:fs'
-import { createRequire } from 'node:module'
 import { dirname } from 'node:path'
+import type { StatementSync } from 'node:sqlite'
 import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
-import { installation } from '../base/installation.ts'
-import { ownFile } from '../base/package.ts'
 import { probeFullDisk } from './full-disk.ts'
 
 export type Value = number | string | null | Uint8Array
@@ -34,34 +29,14 @@ export interface SqliteOptions {
   busyMs: number
 }
 
-type Driver = (path: string, options: SqliteOptions) => Sqlite
-
-interface BetterSqlite {
-  new (path: string, options: { readonly: boolean; fileMustExist: boolean }): Sqlite
-}
-interface NodeStatement extends Statement {
-  setReadBigInts(on: boolean): void
-}
-interface NodeSqlite {
-  DatabaseSync: new (path: string, options: { readOnly: boolean }) => Omit<Sqlite, 'prepare'> & {
-    prepare(sql: string): NodeStatement
-  }
-}
-
-// Beside the copy that native/install.js makes; what the user's project has is found from there, too.
-const require = createRequire(ownFile('native/build/sqlite/any.js'))
-let driver: Driver | undefined
-
 /** Throws what the library throws; see `storeError`. */
 export function openSqlite(path: string, options: SqliteOptions): Sqlite {
-  driver ??= loadDriver()
-  const db = driver(path, options)
-  try {
-    db.exec(`PRAGMA busy_timeout = ${options.busyMs}`)
-    return db
-  } catch (error) {
-    db.close()
-    throw error
+  // Loaded on first use, because a training process that only logs never needs it.
+  const { DatabaseSync } = process.getBuiltinModule('node:sqlite')
+  const db = new DatabaseSync(path, { readOnly: options.readonly, timeout: options.busyMs })
+  return {
+    exec: (sql) => db.exec(sql), close: () => db.close(),
+    prepare: (sql) => withLargeNumbers(db.prepare(sql) as StatementSync & Statement),
   }
 }
 
@@ -74,52 +49,11 @@ export function rollBack(db: Sqlite): void {
   }
 }
 
-/** A copy that install.js made goes first: it is there where Node had no SQLite, or somebody wants it. */
-function loadDriver(): Driver {
-  const compiled = ownCopy()
-  if (compiled !== null) return compiled
-  const built = builtIn()
-  if (built !== null) return nodeDriver(built)
-  try {
-    return compiledDriver('better-sqlite3')
-  } catch (cause) {
-    // Node adds where it looked, line by line.
-    const [first] = messageOf(cause).split('\n')
-    const why = `Node ${process.version} has no built-in SQLite, and better-sqlite3 failed to load: ${first}`
-    throw new RankzeroError('LEDGER', why, installation().sqlite, { cause })
-  }
-}
-
-function ownCopy(): Driver | null {
-  try {
-    return compiledDriver('./node_modules/better-sqlite3')
-  } catch {
-    return null
-  }
-}
-
-function compiledDriver(name: string): Driver {
-  const Better = require(name) as BetterSqlite
-  // The compiled part is loaded by the first database: only that proves that it fits this Node.
-  new Better(':memory:', { readonly: false, fileMustExist: false }).close()
-  return (path, { readonly }) => new Better(path, { readonly, fileMustExist: readonly })
-}
-
-function nodeDriver({ DatabaseSync }: NodeSqlite): Driver {
-  return (path, { readonly }) => {
-    const db = new DatabaseSync(path, { readOnly: readonly })
-    return {
-      exec: (sql) => db.exec(sql), close: () => db.close(),
-      prepare: (sql) => withLargeNumbers(db.prepare(sql)),
-    }
-  }
-}
-
 /**
  * node:sqlite refuses all rows where one has a whole number beyond 2^53, which only damage writes. They are
- * read again then, as better-sqlite3 gives them, and the ledger's checks find the one.
+ * read again then, as rounded numbers, and the ledger's checks find the one.
  */
-function withLargeNumbers(statement: NodeStatement): Statement {
+function withLargeNumbers(statement: Statement & Pick<StatementSync, 'setReadBigInts'>): Statement {
   const all = statement.all.bind(statement)
   const asNumbers = (row: SqlRow): SqlRow => Object.fromEntries(Object.entries(row)
     .map(([name, value]) => [name, typeof value === 'bigint' ? Number(value) : value]))
@@ -139,20 +73,7 @@ function withLargeNumbers(statement: NodeStatement): Statement {
   return statement
 }
 
-/** Node 22 and 24 warn of it as experimental: that is for us to know, not for who starts a run. */
-function builtIn(): NodeSqlite | null {
-  const { emitWarning } = process
-  process.emitWarning = () => {}
-  try {
-    return require('node:sqlite') as NodeSqlite
-  } catch {
-    return null
-  } finally {
-    process.emitWarning = emitWarning
-  }
-}
-
-/** Result codes that the room tells apart; node:sqlite gives numbers, better-sqlite3 names. */
+/** Result codes that the room tells apart, by their numbers. */
 const NAMES: Record<number, string> = {
   1: 'SQLITE_ERROR', 5: 'SQLITE_BUSY', 6: 'SQLITE_LOCKED', 8: 'SQLITE_READONLY', 10: 'SQLITE_IOERR',
   3: 'SQLITE_PERM', 11: 'SQLITE_CORRUPT', 522: 'SQLITE_IOERR_SHORT_READ', 3850: 'SQLITE_IOERR_LOCK',
@@ -161,11 +82,10 @@ const NAMES: Record<number, string> = {
   24: 'SQLITE_FORMAT', 26: 'SQLITE_NOTADB',
 }
 
-/** `SQLITE_BUSY`, `SQLITE_IOERR_WRITE` …, or '' when the error is not SQLite's. */
+/** `SQLITE_BUSY`, `SQLITE_IOERR` …, or '' when the error is not SQLite's. */
 export function sqliteCode(error: unknown): string {
-  const { code, errcode } = (error ?? {}) as { code?: unknown; errcode?: unknown }
-  if (typeof errcode === 'number') return NAMES[errcode] ?? NAMES[errcode & 255] ?? `SQLITE_${errcode}`
-  return typeof code === 'string' && code.startsWith('SQLITE_') ? code : ''
+  const { errcode } = (error ?? {}) as { errcode?: unknown }
+  return typeof errcode === 'number' ? NAMES[errcode] ?? NAMES[errcode & 255] ?? `SQLITE_${errcode}` : ''
 }
 
 /** What only wrong bytes lead to, given statements that are right. */

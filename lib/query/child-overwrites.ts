@@ -1,7 +1,6 @@
 /** Finds the metrics in which concurrent processes of one rank replace each other's values. */
 import { present, valueAt } from '../base/assert.ts'
 import type { Ledger } from '../ledger/index.ts'
-import { groupBy } from '../state/group-by.ts'
 import type { State } from '../state/index.ts'
 import { areKin, isAccepted } from '../state/membership/members.ts'
 import { rankOf, type Family, type Member, type Metric, type Track } from '../state/model.ts'
@@ -54,13 +53,13 @@ export function contestedFamilies(members: readonly Member[]): Set<Family> {
   const parents = new Set(members.filter(({ isChild }) => isChild).map(rankOf))
   const candidates = members.filter((one) => one.rank !== null && parents.has(one.rank) && isMerged(one))
   const contested = new Set<Family>()
-  for (const ofRank of groupBy(candidates, rankOf).values()) {
+  for (const ofRank of Map.groupBy(candidates, rankOf).values()) {
     const logged = ofRank.flatMap((member) =>
       [...member.unpack().tracks.values()]
         .filter(({ shape }) => !shape.isAutomatic)
         .flatMap((track) => track.shape.families.map((family) => ({ family, member, track }))),
     )
-    for (const [family, all] of groupBy(logged, (one) => one.family)) {
+    for (const [family, all] of Map.groupBy(logged, (one) => one.family)) {
       if (!contested.has(family) && hasConcurrent(all)) contested.add(family)
     }
   }
@@ -81,7 +80,7 @@ export function* findChildOverwrites(
   const found = new Map<Metric, Member>()
   yield* readInWindows(ledger, state, wanted, function* (metric, all) {
     const own = all.filter(({ member }) => member.index >= firstMember && isMerged(member))
-    for (const records of groupBy(own, ({ member }) => member.rank).values()) {
+    for (const records of Map.groupBy(own, ({ member }) => member.rank).values()) {
       const member = found.get(metric) ?? firstOverwriter(metric, records)
       if (member !== null) found.set(metric, member)
       yield

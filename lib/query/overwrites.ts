@@ -2,7 +2,6 @@
 import { present, valueAt } from '../base/assert.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { WARNED_METRICS_MAX } from '../record/row-warnings.ts'
-import { groupBy } from '../state/group-by.ts'
 import type { State } from '../state/index.ts'
 import { launchOf } from '../state/model.ts'
 import type { Family, Launch, Member, Metric, Presence, Stretch } from '../state/model.ts'
@@ -54,7 +53,7 @@ export function* countOverwrites(ledger: Ledger, state: State): Generator<void, 
   const wanted = [...state.inside().metrics.families].filter(mayRepeat).flatMap((family) => family.metrics)
   const counts = new Map<Metric, number>()
   yield* readInWindows(ledger, state, wanted, function* (metric, all) {
-    for (const [member, records] of groupBy(all, (one) => one.member)) {
+    for (const [member, records] of Map.groupBy(all, (one) => one.member)) {
       const count = member.isInherited ? 0 : countOf(state, metric, member, records)
       if (count > 0) counts.set(metric, (counts.get(metric) ?? 0) + count)
       yield

@@ -2,7 +2,6 @@
  * Recomputes the last and the best row of metrics from the ledger, after a rewind or a late value has changed
  * closed rows. The state keeps no values of closed rows, so it cannot do that itself.
  */
-import { groupBy } from '../state/group-by.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { jsonNumber } from '../record/index.ts'
 import { betterOf } from '../state/rows/best.ts'
@@ -45,7 +44,7 @@ export function* summarize(ledger: Ledger, state: State): Generator<void, Summar
   // All rows of a long run take many readings. Without a best value, the last row is enough.
   const lastOnly = new Map<Metric, number>()
   const withoutBest = stale.filter((metric) => metrics.bestOf(metric) === null)
-  for (const [family, ofFamily] of groupBy(withoutBest, (metric) => metric.family)) {
+  for (const [family, ofFamily] of Map.groupBy(withoutBest, (metric) => metric.family)) {
     const step = lastStepOf(sealed.get(ofFamily[0]!)!, survivors(family, 0))
     for (const metric of ofFamily) lastOnly.set(metric, metric.shown ? step : -1)
     yield
@@ -81,7 +80,7 @@ function* read(
     const options = { from, bytesMax: SUMMARY_BYTES_MAX, ...(only && { only }) }
     const collector = new Collector(wanted, members, options)
     yield* collect(ledger, { members, pos }, collector)
-    for (const [family, ofFamily] of groupBy(wanted, (metric) => metric.family)) {
+    for (const [family, ofFamily] of Map.groupBy(wanted, (metric) => metric.family)) {
       const all = orderOf(collector.of(family))
       const winners = winnersOf(all, countedIn(all, family, timeline))
       const ranks = ranksOf(winners.records)

@@ -1,7 +1,6 @@
 /** How runs differ, for `rankzero compare` and the dashboard's Differences tab. Pure. */
 import { greatest, least } from '../base/extremes.ts'
 import type { Provenance } from '../record/provenance.ts'
-import { groupBy } from '../state/group-by.ts'
 import { fieldOf, namesOf, type ListedRun } from './core-filter-fields.ts'
 
 /** One value per run, in the order of the runs. Undefined: that run has none. */
@@ -105,7 +104,7 @@ function* commonSteps(all: readonly Series[]): Generator<AtStep> {
 
 /** The rows at each value of the axis, in the order of their steps. */
 const rowsByX = ({ axis }: Series): Map<number, number[]> =>
-  groupBy([...(axis?.xs.keys() ?? [])], (row) => axis?.xs[row] ?? NaN)
+  Map.groupBy([...(axis?.xs.keys() ?? [])], (row) => axis?.xs[row] ?? NaN)
 
 /** The rows that all runs have on their axis, with repeated values in order. Null if they do not align. */
 function commonOnAxis(all: readonly Series[]): AtStep[] | null {

@@ -1,5 +1,4 @@
 /** Labels that tell runs apart, for the dashboard and `rankzero runs`. Pure. */
-import { groupBy } from '../state/group-by.ts'
 import type { ListedRun } from './core-filter-fields.ts'
 import { mergedParams, paramOf } from './core-params.ts'
 
@@ -31,10 +30,10 @@ export function runLabels(
 ): Map<string, string> {
   const labels = new Map(runs.map((run) => [run, run.name]))
   const label = (run: Named): string => labels.get(run) || idOf(run).slice(-6)
-  const ambiguous = (): Named[][] => [...groupBy(runs, label).values()].filter(({ length }) => length > 1)
+  const ambiguous = (): Named[][] => [...Map.groupBy(runs, label).values()].filter(({ length }) => length > 1)
   const relabel = (some: readonly Named[], texts: readonly string[]): void =>
     some.forEach((run, at) => labels.set(run, texts[at] || run.name))
-  for (const own of groupBy(runs, ({ project }) => project).values()) {
+  for (const own of Map.groupBy(runs, ({ project }) => project).values()) {
     const long = own.filter(({ name }) => !isWhole && name.length > LABEL_CHARS_MAX)
     relabel(long, shortened(long.map(({ name }) => name)))
     const unnamed = own.filter(({ name }) => name === '')
@@ -55,9 +54,9 @@ export function runLabels(
 /** Among texts with the same first word, `…` replaces the words that all share. No two become equal. */
 function shortened(texts: readonly string[]): string[] {
   const split = [...new Set(texts)].map((text) => text.split(SEPARATOR))
-  const byFirst = groupBy(split, ([first]) => first)
+  const byFirst = Map.groupBy(split, ([first]) => first)
   // Those that differ in the first word are compared too, if they would not fit.
-  const families = groupBy(split, (parts) =>
+  const families = Map.groupBy(split, (parts) =>
     byFirst.get(parts[0])?.length === 1 && parts.join('').length > SIDEBAR_CHARS ? '' : parts[0],
   )
   const short = new Map<string, string>()

@@ -1,5 +1,4 @@
 /** Which hyperparameters differ between runs, and which change together. Pure. */
-import { groupBy } from '../state/group-by.ts'
 import { flattened, type ListedRun } from './core-filter-fields.ts'
 
 type Configured = Pick<ListedRun, 'params'>
@@ -46,7 +45,7 @@ export function mergedParams(
   }
   const isText = (name: string): number => Number(runs.some((run) => typeof paramOf(run, name) === 'string'))
   return new Map(
-    [...groupBy(names, partitionOf).values()].map((alike) => {
+    [...Map.groupBy(names, partitionOf).values()].map((alike) => {
       const [first = '', ...others] = alike.sort((a, b) => isText(b) - isText(a) || a.length - b.length)
       return [first, others]
     }),

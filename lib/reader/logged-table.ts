@@ -10,7 +10,6 @@ import { lastOfEachRank, SurvivingAssets, type AssetLog } from '../query/streams
 import type { Asset } from '../record/index.ts'
 import { nearest } from '../record/nearest.ts'
 import { ranksText } from '../record/rank-text.ts'
-import { groupBy } from '../state/group-by.ts'
 import { rankOf } from '../state/model.ts'
 import {
   encodingOf,
@@ -45,7 +44,7 @@ export function readTable(
   if (step !== null && !Number.isSafeInteger(step)) {
     throw new RankzeroError('USAGE', 'the step of a table must be an integer', 'omit it to get the newest')
   }
-  const files = [...groupBy(logsAt(dir, name, step), ({ asset }) => asset.sha256).values()]
+  const files = [...Map.groupBy(logsAt(dir, name, step), ({ asset }) => asset.sha256).values()]
   const logs = files.flatMap((same) => same.slice(0, 1))
   if (logs.reduce((bytes, { asset }) => bytes + (asset.size ?? 0), 0) > TABLE_READ_BYTES_MAX) {
     throw unreadable(name, `it is larger than ${TABLE_READ_BYTES_MAX / 2 ** 20} MiB`, READ_ITSELF)

@@ -1,8 +1,6 @@
-import { groupBy } from './group-by.ts'
-
 /** At most `most` metrics, in their order. Large families, such as one norm per layer, are cut first. */
 export function mainMetrics<Row extends { metric: string }>(rows: readonly Row[], most: number): Row[] {
-  const families = [...groupBy(rows, ({ metric }) => metric.replace(/\d+/g, '0')).values()]
+  const families = [...Map.groupBy(rows, ({ metric }) => metric.replace(/\d+/g, '0')).values()]
   const kept = new Set(
     families
       .sort((a, b) => a.length - b.length)

@@ -3,7 +3,7 @@ import base64
 import hashlib
 import os
 import zipfile
-from typing import Dict, List, NamedTuple, Tuple
+from typing import NamedTuple
 
 DATE = (2020, 1, 1, 0, 0, 0)
 """Of every file in it; zip knows none before 1980."""
@@ -12,18 +12,18 @@ DATE = (2020, 1, 1, 0, 0, 0)
 class Distribution(NamedTuple):
     name: str
     version: str
-    headers: List[Tuple[str, str]]
+    headers: list[tuple[str, str]]
     """Of METADATA, after name and version."""
     description: str
-    licenses: Dict[str, bytes]
+    licenses: dict[str, bytes]
     """Their texts, by paths of their own."""
-    scripts: Dict[str, str]
+    scripts: dict[str, str]
     """Commands, each with `module:function`."""
     plugins: str = ""
     """Further groups of entry points, as entry_points.txt has them."""
 
 
-def write_wheel(folder: str, about: Distribution, tag: str, files: Dict[str, bytes]) -> str:
+def write_wheel(folder: str, about: Distribution, tag: str, files: dict[str, bytes]) -> str:
     """Returns its file name. `tag`: `py3-none-` and a platform."""
     info = "%s-%s.dist-info" % (about.name, about.version)
     whole = {
@@ -56,11 +56,11 @@ def _metadata(about: Distribution) -> str:
     return _headers([*headers, *files, *text]) + "\n" + about.description
 
 
-def _headers(pairs: List[Tuple[str, str]]) -> str:
+def _headers(pairs: list[tuple[str, str]]) -> str:
     return "".join("%s: %s\n" % pair for pair in pairs)
 
 
-def _entry_points(scripts: Dict[str, str]) -> str:
+def _entry_points(scripts: dict[str, str]) -> str:
     return "".join(["[console_scripts]\n", *("%s = %s\n" % pair for pair in sorted(scripts.items()))])
 
 

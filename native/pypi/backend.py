@@ -7,7 +7,7 @@ import os
 import shutil
 import sys
 from importlib.util import find_spec
-from typing import Any, Dict, List, Optional
+from typing import Any
 
 from .archive import write_wheel
 from .contents import NODE, Build
@@ -15,14 +15,14 @@ from .modules import Node
 from .targets import this_machine
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-Settings = Optional[Dict[str, Any]]
+Settings = dict[str, Any] | None
 
 
 class UnsupportedOperation(Exception):
     """The name is PEP 517's."""
 
 
-def get_requires_for_build_wheel(config_settings: Settings = None) -> List[str]:
+def get_requires_for_build_wheel(config_settings: Settings = None) -> list[str]:
     return [NODE]
 
 
@@ -30,7 +30,7 @@ get_requires_for_build_editable = get_requires_for_build_wheel
 
 
 def build_wheel(
-    wheel_directory: str, config_settings: Settings = None, metadata_directory: Optional[str] = None
+    wheel_directory: str, config_settings: Settings = None, metadata_directory: str | None = None
 ) -> str:
     target = this_machine()
     with Build(ROOT, find_node()) as build:
@@ -39,7 +39,7 @@ def build_wheel(
 
 
 def build_editable(
-    wheel_directory: str, config_settings: Settings = None, metadata_directory: Optional[str] = None
+    wheel_directory: str, config_settings: Settings = None, metadata_directory: str | None = None
 ) -> str:
     """The client is that of the checkout, always as it is there; the command is as it was at this moment."""
     target = this_machine()

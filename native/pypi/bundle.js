@@ -19,8 +19,8 @@ const ROOT = resolve(import.meta.dirname, '../..')
 /** `index` is what programs import: those of examples/ do. */
 const ENTRIES = ['index', 'cli/drill/trainer']
 const ADDON = '\0zeromq-addon'
-/** Of these, Node takes the JavaScript of msgpackr and its own SQLite when they are missing. */
-const LEFT_OUT = ['better-sqlite3', 'msgpackr-extract']
+/** Without it, msgpackr uses its JavaScript decoder. */
+const LEFT_OUT = ['msgpackr-extract']
 /** Headers that are compiled into zeromq's addon and into ours. */
 const HEADERS = ['node-addon-api/napi.h', 'node-api-headers/include/node_api.h']
 

@@ -5,7 +5,8 @@ import re
 import subprocess
 import tempfile
 import zlib
-from typing import Any, Dict, Iterator, List
+from collections.abc import Iterator
+from typing import Any
 
 from .archive import Distribution
 from .modules import Node, provide
@@ -48,7 +49,7 @@ class Build:
     def __exit__(self, *_: object) -> None:
         self._temporary.cleanup()
 
-    def files(self, target: Target, cross: bool, editable: bool = False) -> Dict[str, bytes]:
+    def files(self, target: Target, cross: bool, editable: bool = False) -> dict[str, bytes]:
         """`cross`: for another machine than this one, or for any of its kind.
 
         `editable`: the client stays in the checkout.
@@ -73,13 +74,13 @@ class Build:
             **{"%s/native/build/%s" % (COMMAND, name): data for name, data in parts.items()},
         }
 
-    def _startup_files(self, client: str) -> Dict[str, bytes]:
+    def _startup_files(self, client: str) -> dict[str, bytes]:
         return {
             STARTUP + ".py": _leading_to(client, os.path.join(self._root, SITECUSTOMIZE)),
             STARTUP + ".pth": STARTUP_LINE.encode(),
         }
 
-    def _command_files(self, client: str) -> Dict[str, bytes]:
+    def _command_files(self, client: str) -> dict[str, bytes]:
         """`client`: the path of the package `rankzero`, from a folder in the command's lib/python."""
         examples = os.path.join(self._root, "examples", "digits")
         return {
@@ -94,7 +95,7 @@ class Build:
 
     def about(self) -> Distribution:
         with open(os.path.join(self._bundle, "notices.json"), encoding="utf-8") as file:
-            bundled: List[Any] = json.load(file)
+            bundled: list[Any] = json.load(file)
         # The digits of examples/ are CC-BY-4.0.
         names = {"Apache-2.0", "CC-BY-4.0", *(
             name for package in bundled for name in package["license"].split(" AND ")
@@ -111,11 +112,11 @@ class Build:
         return describe(self._root, " AND ".join(sorted(names)), licenses)
 
 
-def describe(root: str, license: str, licenses: Dict[str, bytes]) -> Distribution:
+def describe(root: str, license: str, licenses: dict[str, bytes]) -> Distribution:
     headers = [
         ("Summary", "Experiment logging for distributed training: every rank logs, and you get one run"),
         ("License-Expression", license),
-        ("Requires-Python", ">=3.8"),
+        ("Requires-Python", ">=3.11"),
         ("Requires-Dist", NODE),
         ("Keywords", "machine learning,distributed training,metrics,experiment tracking,torchrun,slurm"),
         *(("Classifier", name) for name in (
@@ -135,7 +136,7 @@ def version_of(root: str) -> str:
     return version
 
 
-def client_files(root: str) -> Dict[str, bytes]:
+def client_files(root: str) -> dict[str, bytes]:
     files = _below(os.path.join(root, "lib", "python", "rankzero"), "rankzero")
     return {path: data for path, data in files.items() if path.endswith((".py", "/py.typed", ".md"))}
 
@@ -147,7 +148,7 @@ def _leading_to(client: str, path: str) -> bytes:
     return text.replace(old, ascii(client)).encode()
 
 
-def _below(folder: str, name: str) -> Dict[str, bytes]:
+def _below(folder: str, name: str) -> dict[str, bytes]:
     return {"%s/%s" % (name, path): _read(os.path.join(folder, path)) for path in _paths(folder)}
 
 

@@ -5,17 +5,15 @@ Those of the checkout are taken where they are these; else npm brings them into 
 import json
 import os
 import subprocess
-from typing import Any, Dict, List, NamedTuple, Optional
+from typing import Any, NamedTuple
 
-LEFT_OUT = ("better-sqlite3",)
-"""Optional, and Node has its own."""
-FOR_BUILDING = ("rolldown", "preact", "@preact/signals", "uplot", "@platformatic/kafka", "fzstd")
+FOR_BUILDING = ("rolldown", "preact", "@preact/signals", "uplot", "@platformatic/kafka")
 """The bundler, and what it puts into the dashboard and the Kafka client. An npm installation needs none."""
 
 
 class Node(NamedTuple):
     program: str
-    npm: List[str]
+    npm: list[str]
     """How npm is called."""
 
 
@@ -27,11 +25,9 @@ def provide(root: str, folder: str, node: Node) -> str:
     own = os.path.join(root, "node_modules")
     if _has(own, needed):
         return own
-    with open(os.path.join(root, "package.json"), encoding="utf-8") as file:
-        overrides = json.load(file).get("overrides", {})
     versions = {name: needed["node_modules/" + name]["version"] for name in _wanted(lock["packages"])}
     top = {"name": "rankzero-wheel", "version": "0.0.0", "private": True, "dependencies": versions}
-    _write(os.path.join(folder, "package.json"), {**top, "overrides": overrides})
+    _write(os.path.join(folder, "package.json"), top)
     _write(os.path.join(folder, "package-lock.json"), {
         "name": top["name"], "version": top["version"], "lockfileVersion": lock["lockfileVersion"],
         "requires": True, "packages": {"": top, **needed},
@@ -43,14 +39,14 @@ def provide(root: str, folder: str, node: Node) -> str:
     return os.path.join(folder, "node_modules")
 
 
-def _wanted(packages: Dict[str, Any]) -> List[str]:
+def _wanted(packages: dict[str, Any]) -> list[str]:
     own = packages[""]
     return [*own["dependencies"], *own.get("optionalDependencies", {}), *FOR_BUILDING]
 
 
-def closure(packages: Dict[str, Any]) -> Dict[str, Any]:
+def closure(packages: dict[str, Any]) -> dict[str, Any]:
     """The part of a lock file that the dependencies of the product and the bundler lead to."""
-    found: Dict[str, Any] = {}
+    found: dict[str, Any] = {}
     waiting = ["node_modules/" + name for name in _wanted(packages)]
     while waiting:
         path = waiting.pop()
@@ -59,12 +55,12 @@ def closure(packages: Dict[str, Any]) -> Dict[str, Any]:
         found[path] = package = {name: value for name, value in packages[path].items() if name != "dev"}
         for name in {**package.get("dependencies", {}), **package.get("optionalDependencies", {})}:
             place = _place(name, path, packages)
-            if place is not None and name not in LEFT_OUT:
+            if place is not None:
                 waiting.append(place)
     return {path: found[path] for path in sorted(found)}
 
 
-def _place(name: str, above: str, packages: Dict[str, Any]) -> Optional[str]:
+def _place(name: str, above: str, packages: dict[str, Any]) -> str | None:
     """As Node looks for it: in the package that asks, else in those around it."""
     while True:
         path = "%snode_modules/%s" % (above + "/" if above else "", name)
@@ -75,7 +71,7 @@ def _place(name: str, above: str, packages: Dict[str, Any]) -> Optional[str]:
         above = above.rpartition("node_modules/")[0].rstrip("/")
 
 
-def _has(modules: str, needed: Dict[str, Any]) -> bool:
+def _has(modules: str, needed: dict[str, Any]) -> bool:
     """Whether they are there, in these versions; of those for one system, npm has installed what fits."""
     for path, package in needed.items():
         try:

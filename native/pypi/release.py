@@ -14,7 +14,6 @@ import tempfile
 import venv
 from glob import glob
 from io import BytesIO
-from typing import Dict, List
 
 from .archive import write_wheel
 from .backend import ROOT, find_node
@@ -25,7 +24,7 @@ OUT = os.path.join(ROOT, ".cache", "release")
 TOOLS = ["ziglang==0.17.1", "twine==7.0.0", "patchelf==0.19.3.0"]
 
 
-def main(arguments: List[str]) -> int:
+def main(arguments: list[str]) -> int:
     wrong = complaints(ROOT)
     for line in wrong:
         print("release: %s" % line, file=sys.stderr)
@@ -57,7 +56,7 @@ def main(arguments: List[str]) -> int:
     return 0
 
 
-def complaints(root: str) -> List[str]:
+def complaints(root: str) -> list[str]:
     """Why nothing can be released from this checkout."""
     version = version_of(root)
     found = ["%s has version %s, package.json has %s" % (path, other, version)
@@ -75,7 +74,7 @@ def complaints(root: str) -> List[str]:
     return found
 
 
-def versions(root: str) -> Dict[str, str]:
+def versions(root: str) -> dict[str, str]:
     """All places that must say the version again, since who reads them cannot ask package.json."""
     def read(path: str) -> str:
         with open(os.path.join(root, path), encoding="utf-8") as file:
@@ -123,7 +122,7 @@ def _npm_package(checkout: str, folder: str) -> str:
     return os.path.join(folder, json.loads(said)[0]["filename"])
 
 
-def _wheels(checkout: str, folder: str) -> List[str]:
+def _wheels(checkout: str, folder: str) -> list[str]:
     with Build(checkout, find_node()) as build:
         return [
             os.path.join(folder, write_wheel(
@@ -143,7 +142,7 @@ def _try_out(folder: str, version: str) -> None:
         subprocess.run([os.path.join(programs, "rankzero"), "drill", "--seconds", "10"], check=True)
 
 
-def _sums(folder: str, paths: List[str]) -> None:
+def _sums(folder: str, paths: list[str]) -> None:
     lines = []
     for path in paths:
         with open(path, "rb") as file:

@@ -6,7 +6,7 @@ import subprocess
 import sys
 import sysconfig
 from glob import glob
-from typing import Dict, List, NamedTuple
+from typing import NamedTuple
 
 
 class Target(NamedTuple):
@@ -56,7 +56,7 @@ def _has_glibc() -> bool:
         return False
 
 
-def compiled_parts(root: str, modules: str, folder: str, target: Target, cross: bool) -> Dict[str, bytes]:
+def compiled_parts(root: str, modules: str, folder: str, target: Target, cross: bool) -> dict[str, bytes]:
     """zeromq's and our own, by their names; `folder` is the build's own.
 
     `cross`: with zig, for `target` wherever this runs; else with this machine's compiler, if it has one.
@@ -79,7 +79,7 @@ def compiled_parts(root: str, modules: str, folder: str, target: Target, cross: 
     return parts
 
 
-def _stand_in(zig: List[str], folder: str) -> None:
+def _stand_in(zig: list[str], folder: str) -> None:
     """Empty libraries in place of the C++ runtime, beside zeromq's part, which asks for it by name.
 
     A fresh Alpine has none. Node has brought its own, under other names, and all symbols are found there.
@@ -93,12 +93,12 @@ def _stand_in(zig: List[str], folder: str) -> None:
     subprocess.run([patchelf, "--set-rpath", "$ORIGIN", "zeromq.node"], cwd=folder, check=True)
 
 
-def _compile_own(root: str, modules: str, folder: str, compiler: List[str], is_mac: bool) -> bool:
+def _compile_own(root: str, modules: str, folder: str, compiler: list[str], is_mac: bool) -> bool:
     """The addon and Python's C writer. rankzero works without them, too: lib/base/native.ts, native.py."""
     # Relative, so that no path of this machine gets into the file.
     sources = sorted(os.path.relpath(path, root) for path in glob(os.path.join(root, "native", "*.c")))
     compiler = [
-        *compiler, "-std=gnu11", "-O2", "-fPIC", "-shared", "-fvisibility=hidden",
+        *compiler, "-std=gnu23", "-O2", "-fPIC", "-shared", "-fvisibility=hidden",
         *(["-undefined", "dynamic_lookup"] if is_mac else ["-s"]),
     ]
     headers = os.path.join(modules, "node-api-headers", "include")
@@ -110,7 +110,7 @@ def _compile_own(root: str, modules: str, folder: str, compiler: List[str], is_m
     )
 
 
-def _compile(root: str, compiler: List[str], arguments: List[str], otherwise: str) -> bool:
+def _compile(root: str, compiler: list[str], arguments: list[str], otherwise: str) -> bool:
     if shutil.which(compiler[0]) is None:
         why = "no C compiler (%s)" % compiler[0]
     else:

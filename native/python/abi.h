@@ -2,8 +2,7 @@
  * The part of CPython's stable ABI (PEP 384) that writer.c uses, for 64-bit builds with a GIL.
  *
  * It is declared here so that a build needs no Python.h: many machines lack it, and a cross build would need
- * the pyconfig.h of each target. METH_FASTCALL and Py_buffer joined the stable ABI in 3.10 and 3.11, in the
- * form that they already had in 3.8.
+ * the pyconfig.h of each target.
  */
 #ifndef RANKZERO_PYTHON_ABI_H
 #define RANKZERO_PYTHON_ABI_H

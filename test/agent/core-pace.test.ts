@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { drainIntervalMs, heartbeatMs, pauseMs } from '../../lib/agent/core-pace.ts'
 import {
@@ -22,14 +22,14 @@ describe('the pace of an agent', () => {
     expect(restsOf(16_384)).toEqual({ commitMs: 100, tickMs: 1000, reportMs: 2000 })
   })
 
-  it('leaves four heartbeats within every timeout, for each role of a node', () => {
+  it('leaves four heartbeats within every timeout, for each role of a node', async () => {
     const timeout = Math.min(PROCESS_SILENT_MS, HEIR_AFTER_MS, PEER_SILENT_MS)
-    fc.assert(fc.property(fc.array(fc.nat(20_000), { minLength: 1 }), (sizes) =>
+    await fc.assert(fc.property(fc.array(fc.nat(20_000), { minLength: 1 }), (sizes) =>
       sizes.every((size) => 4 * heartbeatMs(node(...sizes)) <= timeout * slackOf(size))))
   })
 
-  it('follows what comes: a steady stream is read when DRAIN_ROUND_BYTES of it may be there', () => {
-    fc.assert(fc.property(fc.integer({ min: 1, max: 1e9 }), worlds, (bytesPerS, ranks) => {
+  it('follows what comes: a steady stream is read when DRAIN_ROUND_BYTES of it may be there', async () => {
+    await fc.assert(fc.property(fc.integer({ min: 1, max: 1e9 }), worlds, (bytesPerS, ranks) => {
       let pause = drainIntervalMs(ranks)
       for (let round = 0; round < 20; round++) pause = pauseMs(bytesPerS * pause / 1000, pause, ranks)
       const wanted = 1000 * DRAIN_ROUND_BYTES / bytesPerS

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { ClockOffset, Trips } from '../../lib/agent/uplink/core-clock.ts'
 import { Rotation, targetsOf, type SeekFacts, type Target } from '../../lib/agent/discovery/core-seek.ts'
@@ -58,8 +58,8 @@ describe('the rotation', () => {
   const targets = (n: number): Target[] => Array.from({ length: n }, (_, i) =>
     ({ host: `h${i}`, port: 1, secretFile: null, mark: `h${i}` }))
 
-  it('tries every target before any a second time, and keeps the one that welcomed', () => {
-    fc.assert(fc.property(fc.integer({ min: 1, max: 6 }), fc.nat(5), (n, good) => {
+  it('tries every target before any a second time, and keeps the one that welcomed', async () => {
+    await fc.assert(fc.property(fc.integer({ min: 1, max: 6 }), fc.nat(5), (n, good) => {
       const list = targets(n)
       const rotation = new Rotation()
       const tried: string[] = []
@@ -93,8 +93,8 @@ describe('the signpost', () => {
   const PLACE = { hosts: ['10.0.0.9', 'fd00::9'], port: 4000 }
   const redirect = (meeting = M) => ({ host: '10.0.0.9', port: 4000, hosts: PLACE.hosts, meeting })
 
-  it('has three ports of its own, the same for everybody, below the ephemeral ones', () => {
-    fc.assert(fc.property(fc.uint8Array({ minLength: 16, maxLength: 16 }), (bytes) => {
+  it('has three ports of its own, the same for everybody, below the ephemeral ones', async () => {
+    await fc.assert(fc.property(fc.uint8Array({ minLength: 16, maxLength: 16 }), (bytes) => {
       const ports = signpostPorts(Buffer.from(bytes).toString('hex'))
       expect(ports).toEqual([ports[0], ports[0]! + 1, ports[0]! + 2])
       expect(ports[0]).toBeGreaterThanOrEqual(23_000)
@@ -134,10 +134,10 @@ describe('the signpost', () => {
 })
 
 describe('the clock offset', () => {
-  it('is within half the shortest round trip of the truth, whatever the delays', () => {
+  it('is within half the shortest round trip of the truth, whatever the delays', async () => {
     const delay = fc.integer({ min: 0, max: 500 })
     const delays = fc.array(fc.tuple(delay, delay), { minLength: 1 })
-    fc.assert(fc.property(fc.integer(), delays, (offset, trips) => {
+    await fc.assert(fc.property(fc.integer(), delays, (offset, trips) => {
       const clock = new ClockOffset()
       let at = 1000
       for (const [there, back] of trips) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { UplinkCore, type UplinkEffect, type UplinkEvent } from '../../lib/agent/uplink/core-uplink.ts'
 import {
@@ -43,8 +43,9 @@ function run(seed: number, faults: Faults): Sim {
 }
 
 describe('uplink core against a head', () => {
-  test('everything arrives once and in order, through loss, repetition, late frames and restarts', () => {
-    fc.assert(fc.property(fc.nat(), (seed) => {
+  test('everything arrives once and in order, through loss, repetition, late frames and restarts',
+    async () => {
+    await fc.assert(fc.property(fc.nat(), (seed) => {
       const sim = run(seed, { cuts: true, restarts: true, fresh: false, again: true })
       for (const [instance, owner] of sim.owners) {
         const book = sim.head.books.get(instance)!
@@ -55,8 +56,8 @@ describe('uplink core against a head', () => {
     }), { numRuns: 300 })
   })
 
-  test('a new ledger gets everything that no ledger acknowledged, once and in order', () => {
-    fc.assert(fc.property(fc.nat(), (seed) => {
+  test('a new ledger gets everything that no ledger acknowledged, once and in order', async () => {
+    await fc.assert(fc.property(fc.nat(), (seed) => {
       const sim = run(seed, { cuts: true, restarts: true, fresh: true, again: true })
       for (const [instance, owner] of sim.owners) {
         const book = sim.head.books.get(instance)
@@ -68,8 +69,8 @@ describe('uplink core against a head', () => {
     }), { numRuns: 200 })
   })
 
-  test('without faults nothing is sent twice and one connection is enough', () => {
-    fc.assert(fc.property(fc.nat(), (seed) => {
+  test('without faults nothing is sent twice and one connection is enough', async () => {
+    await fc.assert(fc.property(fc.nat(), (seed) => {
       const sim = run(seed, { cuts: false, restarts: false, fresh: false, again: false })
       expect(sim.says.filter((effect) => effect.do === 'lost')).toEqual([])
       expect(sim.connects).toBe(1)

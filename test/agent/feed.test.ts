@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { Feed } from '../../lib/agent/feed.ts'
 import { Notes } from '../../lib/agent/notes.ts'
@@ -82,8 +82,8 @@ describe('a feed', () => {
     feed.reader!.close()
   })
 
-  test('never lets go of a record that is neither acknowledged nor on disk', () => {
-    fc.assert(fc.property(fc.array(act, { maxLength: 40 }), (acts) => {
+  test('never lets go of a record that is neither acknowledged nor on disk', async () => {
+    await fc.assert(fc.property(fc.array(act, { maxLength: 40 }), (acts) => {
       const place = makePlace()
       places.push(place)
       const { dir, meeting } = place.options

@@ -10,7 +10,7 @@ import { makePlace, Owner, expected, originOf, valueOf, type Place } from './pla
 import { MiniHead, pointsOf, until } from './mini-head.ts'
 import { randomOf } from './sim-head.ts'
 
-/** Child processes run what `npm test` has built: Node 20 knows no TypeScript. */
+/** Child processes run what `npm test` has built, as users do. */
 const BUILT = join(import.meta.dirname, '../../dist/')
 const AGENT = `
 import { agentOptions, runAgent } from ${JSON.stringify(`${BUILT}agent/index.js`)}

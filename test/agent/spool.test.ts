@@ -1,6 +1,6 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { encodeEntry, Entry, scanEntries } from '../../lib/agent/spool/core-spool.ts'
 import type { Shelf } from '../../lib/agent/spool/shelf.ts'
@@ -23,8 +23,8 @@ describe('spool entries', () => {
   const read = (bytes: Uint8Array): string[] => scanEntries(A, bytes).entries.map(({ body }) => hex(body))
   const right = bodies.map(hex)
 
-  test('come back as they were written', () => {
-    fc.assert(fc.property(fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 8 }), (list) => {
+  test('come back as they were written', async () => {
+    await fc.assert(fc.property(fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 8 }), (list) => {
       const bytes = Buffer.concat(list.map((body) => encodeEntry(A, Entry.batch, body)))
       expect(scanEntries(A, bytes).damaged).toBe(0)
       expect(read(bytes)).toEqual(list.map(hex))
@@ -215,8 +215,8 @@ describe('spool', () => {
 })
 
 describe('the rest of a batch', () => {
-  test('has exactly the records from a seq on', () => {
-    fc.assert(fc.property(
+  test('has exactly the records from a seq on', async () => {
+    await fc.assert(fc.property(
       fc.array(fc.record({
         layout: fc.nat(2), step: fc.nat(), weight: fc.option(fc.double({ noNaN: true }), { nil: NaN }),
         time: fc.nat(), values: fc.array(fc.double(), { minLength: 1, maxLength: 1 }), text: fc.boolean(),

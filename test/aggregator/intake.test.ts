@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { Committer } from '../../lib/aggregator/commit.ts'
 import { Intake, type Reply } from '../../lib/aggregator/intake.ts'
@@ -164,13 +164,13 @@ describe('frames of an agent', () => {
     }
   })
 
-  it('admit each record once, whatever is repeated, overlapped or left out', () => {
+  it('admit each record once, whatever is repeated, overlapped or left out', async () => {
     const ranges = fc.array(fc.tuple(fc.integer({ min: 1, max: 30 }), fc.integer({ min: 0, max: 9 })), {
       maxLength: 40,
     })
     hello()
     committer.flush()
-    fc.assert(
+    await fc.assert(
       fc.property(ranges, (list) => {
         for (const [first, more] of list) say('BATCH', batch(first, first + more))
         committer.flush()

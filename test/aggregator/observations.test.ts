@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 import { Committer } from '../../lib/aggregator/commit.ts'
 import { Diagnosis } from '../../lib/aggregator/status/diagnosis.ts'
@@ -49,7 +49,7 @@ function aggregator(): (sent: WireObservation) => ProbeReply {
   return (sent) => diagnosis.observe([overWire(sent)], 0, 0)[0]!
 }
 
-test('every observation that arrives is decoded exactly, whichever heartbeats and replies are lost', () => {
+test('observations that arrive are decoded exactly, whichever heartbeats and replies are lost', async () => {
   const identities = [IDENTITY, { ...IDENTITY, rank: 1, journal: 'j' }]
   const number = fc.integer().map((n) => n / 8)
   const heartbeat = fc.record({
@@ -74,7 +74,7 @@ test('every observation that arrives is decoded exactly, whichever heartbeats an
       if (lost === 'nothing') encoder.confirm(decoder!.revision)
     }
   })
-  fc.assert(property, { numRuns: 30 })
+  await fc.assert(property, { numRuns: 30 })
   expect(compact).toBeGreaterThan(0)
 })
 

@@ -1,5 +1,5 @@
 /** Retention: what rules let go goes, in two steps, and nothing that anything needs. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { existsSync, mkdirSync, readdirSync, readFileSync, utimesSync } from 'node:fs'
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
@@ -260,8 +260,8 @@ class Drill {
 }
 
 describe('whatever happens, in whatever order', () => {
-  it('nothing goes that anything needs, and nothing else stays', () => {
-    fc.assert(fc.property(fc.array(EVENT, { minLength: 10, maxLength: 40, size: 'max' }), (events) => {
+  it('nothing goes that anything needs, and nothing else stays', async () => {
+    await fc.assert(fc.property(fc.array(EVENT, { minLength: 10, maxLength: 40, size: 'max' }), (events) => {
       const drill = new Drill()
       for (const event of events) drill.happen(event)
       drill.finish()

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { mkdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, expect, it } from 'vitest'
 import { checkFiles } from '../../lib/artifact/references/check.ts'
 import { whyNoPath } from '../../lib/artifact/core-files.ts'
@@ -13,10 +13,10 @@ import { Place, until } from '../scenario/harness.ts'
 let place: Place
 afterEach(() => place?.dispose())
 
-it('any key has a path in a version, which leads back to what was listed', () => {
+it('any key has a path in a version, which leads back to what was listed', async () => {
   const part = fc.oneof(fc.constantFrom('', '.', '..', 'a\\b', 'data'), fc.string())
   const root = fc.constantFrom('s3://bucket/', 's3://bucket/data/', 'file:///data/data/')
-  fc.assert(fc.property(root, fc.array(part, { minLength: 1 }), (listed, parts) => {
+  await fc.assert(fc.property(root, fc.array(part, { minLength: 1 }), (listed, parts) => {
     const uri = `${listed}${parts.join('/')}x`
     for (const from of [listed, uri]) {
       const path = pathBelow(from, uri)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { crc32 } from '../../lib/base/crc32.ts'
 
@@ -15,16 +15,16 @@ function slow(data: Uint8Array): number {
 }
 
 describe('crc32', () => {
-  it('is that of zlib', () => {
+  it('is that of zlib', async () => {
     expect(crc32(new TextEncoder().encode('123456789'))).toBe(0xcbf43926)
     expect(crc32(new Uint8Array(0))).toBe(0)
-    fc.assert(fc.property(bytes, (data) => {
+    await fc.assert(fc.property(bytes, (data) => {
       expect(crc32(data)).toBe(slow(data))
     }))
   })
 
-  it('of a part, continued by the rest, is that of the whole', () => {
-    fc.assert(fc.property(bytes, fc.nat(100), (data, cut) => {
+  it('of a part, continued by the rest, is that of the whole', async () => {
+    await fc.assert(fc.property(bytes, fc.nat(100), (data, cut) => {
       const at = Math.min(cut, data.length)
       expect(crc32(data, crc32(data, 0, 0, at), at)).toBe(crc32(data))
       expect(crc32(data.subarray(at))).toBe(crc32(data, 0, at))

@@ -20,7 +20,7 @@ test('by npm, in a project', () => {
   folder('a project')
   const one = installation(folder('a project', 'node_modules', 'rankzero'))
   expect(one).toMatchObject({ by: 'npm', command: 'npx rankzero', zeromq: 'npm rebuild zeromq' })
-  expect(one.sqlite).toContain('`npm rebuild rankzero`')
+  expect(one.addon).toContain('npm rebuild rankzero')
   expect(one.client('/usr/bin/python3'))
     .toBe(`/usr/bin/python3 -m pip install '${root}/a project/node_modules/rankzero/lib/python'`)
 })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { RankzeroError } from '../../lib/base/errors.ts'
 import { brief } from '../../lib/base/terminal.ts'
@@ -7,10 +7,10 @@ import { jsonLine } from '../../lib/record/row.ts'
 import { duration, table, tell } from '../../lib/cli/io/output.ts'
 
 describe('a JSON line', () => {
-  test('gives every value back, -0 and null included; undefined is left out', () => {
+  test('gives every value back, -0 and null included; undefined is left out', async () => {
     const value = fc.oneof(fc.double({ noNaN: true, noDefaultInfinity: true }), fc.string(), fc.boolean(),
       fc.constant(null), fc.constant(-0))
-    fc.assert(fc.property(fc.dictionary(fc.string(), value), (object) => {
+    await fc.assert(fc.property(fc.dictionary(fc.string(), value), (object) => {
       expect(Object.entries(JSON.parse(jsonLine(object)))).toEqual(Object.entries(object))
     }))
     expect(jsonLine({ a: -0, b: undefined, c: 'x\n' })).toBe('{"a":-0,"c":"x\\n"}\n')
@@ -39,19 +39,19 @@ describe('a CSV line', () => {
     [[-1.5, '-Infinity', 'NaN', '-3', "'s", 'a=b'], "-1.5,-Infinity,NaN,-3,'s,a=b\n"],
   ])('%j', (values, line) => { expect(csvLine(values)).toBe(line) })
 
-  test('is read again as it was written, as far as somebody wants it', () => {
+  test('is read again as it was written, as far as somebody wants it', async () => {
     const unit = fc.constantFrom('=', '-', "'", '"', ',', ' ', '\n', 'a', '1')
     const rows = fc.array(fc.array(fc.string({ unit }), { minLength: 1, maxLength: 4 }), { maxLength: 6 })
-    fc.assert(fc.property(rows, fc.integer({ min: 1, max: 6 }), (all, most) => {
+    await fc.assert(fc.property(rows, fc.integer({ min: 1, max: 6 }), (all, most) => {
       expect(csvRows(all.map(csvLine).join(''), most)).toEqual(all.slice(0, most))
     }))
     expect(csvRows('a,b\r\n1,"2', 9)).toEqual([['a', 'b']])
   })
 
-  test('gives every text back, less the apostrophe that a spreadsheet needs', () => {
+  test('gives every text back, less the apostrophe that a spreadsheet needs', async () => {
     const unit = fc.constantFrom('=', '+', '-', '@', "'", '"', ',', ' ', '\r', '\n', '\t', 'a', '1', '＝')
     const bare = (text: string): string => /^''*\s*[=+\-@＝＋－＠]/.test(text) ? text.slice(1) : text
-    fc.assert(fc.property(fc.array(fc.string({ unit }), { minLength: 1 }), (all) => {
+    await fc.assert(fc.property(fc.array(fc.string({ unit }), { minLength: 1 }), (all) => {
       const read = cellsOf(csvLine(all))
       expect(read.map(bare)).toEqual(all)
       for (const cell of read) if (/^\s*[=+\-@＝]/.test(cell)) expect(Number(cell)).not.toBeNaN()

@@ -1,5 +1,5 @@
 /** The pure cores of backend comet: keys, names, values, answers, budgets, lines of an archive. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { outcomeOf } from '../../lib/backend/comet/core-answer.ts'
 import { factLines, metricLine } from '../../lib/backend/comet/core-archive.ts'
@@ -41,10 +41,10 @@ describe('names', () => {
     expect(cometKey('run 1')).not.toBe(cometKey('run 2'))
   })
 
-  test('long names stay different, and no name is empty or half a pair', () => {
+  test('long names stay different, and no name is empty or half a pair', async () => {
     const long = 'x'.repeat(120)
     expect(nameOf(`${long}a`)).not.toBe(nameOf(`${long}b`))
-    fc.assert(fc.property(fc.string({ unit: 'binary', maxLength: 200 }), (name) => {
+    await fc.assert(fc.property(fc.string({ unit: 'binary', maxLength: 200 }), (name) => {
       expect(nameOf(name).length).toBeGreaterThan(0)
       expect(nameOf(name).length).toBeLessThanOrEqual(100)
       expect(nameOf(name)).not.toMatch(/\p{Surrogate}/u)
@@ -190,11 +190,11 @@ describe('answers', () => {
 })
 
 describe('a budget', () => {
-  test('lets no window have more than its limit, whatever is asked when', () => {
+  test('lets no window have more than its limit, whatever is asked when', async () => {
     const ask = fc.tuple(fc.nat(4000), fc.integer({ min: 1, max: 30 }))
     const all = fc.array(ask, { maxLength: 200, size: 'max' })
     const some = [all, fc.integer({ min: 30, max: 200 }), fc.nat(12_000), fc.nat(200)] as const
-    fc.assert(fc.property(...some, (asks, max, quietMs, hurryAt) => {
+    await fc.assert(fc.property(...some, (asks, max, quietMs, hurryAt) => {
       const windowMs = 10_000
       const budget = new Budget({ calls: { max, windowMs } }, quietMs, 0)
       // Whoever was there before has emptied its bucket when it went.

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join, resolve } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   checkSettings, findSetting, resolveSettings, SETTING_NAMES, withAbsolutePaths, type SettingName,
@@ -116,8 +116,8 @@ describe('values', () => {
     expect(told).toEqual(["RANKZERO_EXIT_TIMEOUT is 'soon': not a number of seconds up to 2147483"])
   })
 
-  it('never throws anything but a usage error, whatever the environment holds', () => {
-    fc.assert(fc.property(fc.constantFrom(...SETTING_NAMES), fc.string(), (name, raw) => {
+  it('never throws anything but a usage error, whatever the environment holds', async () => {
+    await fc.assert(fc.property(fc.constantFrom(...SETTING_NAMES), fc.string(), (name, raw) => {
       try {
         value(name, raw)
       } catch (error) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { cap, freeOf, thin, valuesOf, type Figures } from '../../lib/delivery/core-downsample.ts'
 import { rounds } from '../setup/tier.ts'
@@ -24,8 +24,8 @@ const best = (list: readonly Point[], figure: (point: Point) => number): number 
   Math.max(...finite(list).map(figure))
 
 describe('thinning', () => {
-  test('keeps first, last, lowest, highest of each metric, in order, as far as allowed', () => {
-    fc.assert(fc.property(points, fc.integer({ min: 1, max: 600 }), (list, allowed) => {
+  test('keeps first, last, lowest, highest of each metric, in order, as far as allowed', async () => {
+    await fc.assert(fc.property(points, fc.integer({ min: 1, max: 600 }), (list, allowed) => {
       const kept = thin(list, allowed)
       expect(kept.map(({ n }) => n)).toEqual(kept.map(({ n }) => n).sort((a, b) => a - b))
       if (valuesOf(list) <= allowed) expect(kept).toEqual(list)
@@ -53,8 +53,8 @@ describe('thinning', () => {
     expect(thin(list, 4).map(({ n }) => n)).toEqual([0, 300, 699, 999])
   })
 
-  test('may be done again and again, and still has the extremes of all', () => {
-    fc.assert(fc.property(points, fc.integer({ min: 1, max: 400 }), (list, cut) => {
+  test('may be done again and again, and still has the extremes of all', async () => {
+    await fc.assert(fc.property(points, fc.integer({ min: 1, max: 400 }), (list, cut) => {
       const twice = thin([...thin(list.slice(0, cut), 0), ...list.slice(cut)], 0)
       for (const point of twice) expect(list).toContain(point)
       const valueOf = ({ figures }: Point): number => figures.value

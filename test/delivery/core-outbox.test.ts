@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Outcome } from '../../lib/backend/index.ts'
 import { Outbox, type OutboxEffect, type OutboxEvent } from '../../lib/delivery/core-outbox.ts'
@@ -15,8 +15,8 @@ import { rounds } from '../setup/tier.ts'
 describe('the outbox, whatever happens', () => {
   const worlds = fc.tuple(fc.nat(40), fc.array(step, { maxLength: 150, size: 'max' }), fc.boolean())
 
-  test('every row reaches the tracker once, in order; repeats are the same bytes and counted', () => {
-    fc.assert(fc.property(worlds, ([total, steps, amends]) => {
+  test('every row reaches the tracker once, in order; repeats are the same bytes and counted', async () => {
+    await fc.assert(fc.property(worlds, ([total, steps, amends]) => {
       const world = play(new World(total, amends), steps)
       const first = firsts(world)
       const rejected = new Set(world.notes.flatMap((note) => note.is === 'rejected' ? [note.batch] : []))
@@ -48,8 +48,8 @@ describe('the outbox, whatever happens', () => {
     }), { numRuns: rounds(1000) })
   })
 
-  test('the books follow from the notes alone and balance', () => {
-    fc.assert(fc.property(worlds, ([total, steps, amends]) => {
+  test('the books follow from the notes alone and balance', async () => {
+    await fc.assert(fc.property(worlds, ([total, steps, amends]) => {
       const world = play(new World(total, amends), steps)
       const standing = world.standing()
       expect(standing).toEqual(world.outbox.standing)
@@ -61,8 +61,8 @@ describe('the outbox, whatever happens', () => {
     }), { numRuns: rounds(500) })
   })
 
-  test('what waits is bounded, whatever the backend does', () => {
-    fc.assert(fc.property(fc.array(step, { maxLength: 100, size: 'max' }), (steps) => {
+  test('what waits is bounded, whatever the backend does', async () => {
+    await fc.assert(fc.property(fc.array(step, { maxLength: 100, size: 'max' }), (steps) => {
       const world = new World(1000)
       for (const one of steps) {
         for (let i = 0; i < 20; i++) world.row()
@@ -79,8 +79,8 @@ describe('an outbox whose backend cannot take all', () => {
   const paces = fc.integer({ min: 1, max: 40 })
   const worlds = fc.tuple(fc.nat(90), fc.array(step, { maxLength: 200, size: 'max' }), paces)
 
-  test('leaves rows out by decision, and never the first, last, lowest or highest of a metric', () => {
-    fc.assert(fc.property(worlds, ([total, steps, pace]) => {
+  test('leaves rows out by decision, and never the first, last, lowest or highest of a metric', async () => {
+    await fc.assert(fc.property(worlds, ([total, steps, pace]) => {
       const world = play(new World(total, false, pace), steps)
       const standing = world.standing()
       expect(standing).toEqual(world.outbox.standing)

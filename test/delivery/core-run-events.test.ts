@@ -1,5 +1,5 @@
 /** Which events are due, from pictures; a ledger is stood for by the list of what was told. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { eventsDue, type EventFacts } from '../../lib/delivery/core-run-events.ts'
 import type { Finding } from '../../lib/record/diagnosis.ts'
@@ -138,11 +138,11 @@ describe('events', () => {
     expect(run.look(5001, {}, 'lost', true)).toEqual([])
   })
 
-  it('are counted from 1 without a gap, whatever happens, and no two lives mix', () => {
+  it('are counted from 1 without a gap, whatever happens, and no two lives mix', async () => {
     const step = fc.record({
       what: fc.constantFrom('look', 'hang', 'fail', 'restart', 'end', 'late', 'again'), ms: fc.nat(3000),
     })
-    fc.assert(fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
+    await fc.assert(fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const run = new Run()
       const failed: Failure[] = []
       let now = 0

@@ -1,5 +1,5 @@
 /** The edge of one outbox with everything that can go wrong, and what its tracker stored. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect } from 'vitest'
 import type { Outcome } from '../../lib/backend/index.ts'
 import type { Figures } from '../../lib/delivery/core-downsample.ts'

@@ -1,5 +1,6 @@
 /** Random ledgers with everything that derived files must reproduce, for property tests. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
+import { generator } from '../../lib/cli/drill/core-plan.ts'
 import { inheritedChunks } from '../../lib/fork/history.ts'
 import type { Entry, Ledger } from '../../lib/ledger/index.ts'
 import { Kind, MERGES, type Mesh, type Origin } from '../../lib/record/index.ts'
@@ -30,9 +31,7 @@ class Simulation {
   private samples = 0
 
   constructor(seed: number, parent?: Ledger) {
-    const numbers = fc.sample(fc.noBias(fc.nat(2 ** 30 - 1)), { seed, numRuns: 4093 })
-    let used = 0
-    this.random = () => numbers[used++ % numbers.length]! / 2 ** 30
+    this.random = generator(seed)
     this.desk.now = START
     const step = parent === undefined ? 0 : this.inherit(parent)
     this.agent = this.start(0, { role: 'agent' })

@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { parquetMetadata, parquetReadObjects } from 'hyparquet'
 import { afterEach, describe, expect, test } from 'vitest'
 import { openDerived } from '../../lib/derived/index.ts'
@@ -93,7 +93,7 @@ describe('reads from segments and the tail', () => {
   const bound = fc.integer({ min: 0, max: 90 })
 
   test('give the records of the ledger, for any position and steps', async () => {
-    const property = fc.asyncProperty(
+    const property = fc.property(
       runsWithCuts,
       fc.integer({ min: 15, max: 120 }),
       bound,
@@ -115,7 +115,7 @@ describe('reads from segments and the tail', () => {
 
   test('give the rows, points and damage reports of the ledger, also with little memory', async () => {
     await fc.assert(
-      fc.asyncProperty(runsWithCuts, bound, bound, async ({ entries, cuts }, first, length) => {
+      fc.property(runsWithCuts, bound, bound, async ({ entries, cuts }, first, length) => {
         const ledger = await indexed(entries, 60, cuts)
         const read = (from: Ledger, more: object = {}) => {
           const damages: string[] = []
@@ -137,7 +137,7 @@ describe('reads from segments and the tail', () => {
 
   test('split a large metric at segment ends, with the same rows and samples', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.nat(), bound, async (seed, first) => {
+      fc.property(fc.nat(), bound, async (seed, first) => {
         const ledger = await indexed(randomRun(seed), 15)
         for (const more of [{}, { steps: [first, first + 60] as const }, { samples: 7 }]) {
           const options = { metric: ['loss', 'sys/cpu'], ...more }
@@ -157,7 +157,7 @@ describe('reads from segments and the tail', () => {
 
   test('give the same rows by mesh coordinate, merged points and forks', async () => {
     await fc.assert(
-      fc.asyncProperty(runsWithCuts, bound, async ({ entries, cuts }, step) => {
+      fc.property(runsWithCuts, bound, async ({ entries, cuts }, step) => {
         const ledger = await indexed(entries, 40, cuts)
         const hasMesh = historyOf(ledger).members.list.some((one) => one.unpack().origin.mesh !== undefined)
         const fork = { run: 'fork', fork: { run: 'parent', step }, clock: () => 1, onAsset: () => {} }

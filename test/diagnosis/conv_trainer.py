@@ -8,7 +8,6 @@ import sys
 import threading
 import time
 from pathlib import Path
-from typing import Tuple
 
 import torch
 import torch.distributed as dist
@@ -29,7 +28,7 @@ class Images(Dataset):
     def __len__(self) -> int:
         return STEPS_MAX * self.per_step
 
-    def __getitem__(self, index: int) -> Tuple[Tensor, int]:
+    def __getitem__(self, index: int) -> tuple[Tensor, int]:
         image = torch.randn(3, 8, 8, generator=torch.Generator().manual_seed(index))
         if self.rank == BAD_RANK and index // self.per_step >= BAD_STEP:
             if FAULT == "straggler":

@@ -1,5 +1,5 @@
 /** The crash detector on synthetic jobs, through the aggregator's engine. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { CrashDetector } from '../../lib/diagnosis/crash/detector.ts'
 import { ORIGIN_WAIT_MS, SETTLE_MS } from '../../lib/diagnosis/crash/limits.ts'
@@ -157,7 +157,7 @@ describe('the culprit', () => {
     }
   })
 
-  it('is found among 1,024 ranks, whatever its rank and delay', () => {
+  it('is found among 1,024 ranks, whatever its rank and delay', async () => {
     const property = fc.property(fc.nat(1023), fc.nat(20), (bad, delay) => {
       const job = new Job(1024)
       const victims = Array.from({ length: 1024 }, (_, rank) =>
@@ -167,7 +167,7 @@ describe('the culprit', () => {
       job.end(T + 1500 + 1000 * delay, { [bad]: fails(SHAPE, T) })
       expect(culprits(job.history)).toEqual([[bad]])
     })
-    fc.assert(property, { numRuns: rounds(4) })
+    await fc.assert(property, { numRuns: rounds(4) })
   })
 
   it('comes with its step, line, exception and traceback, without secrets', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { goodputFields } from '../../lib/cli/status/text.ts'
 import { Engine } from '../../lib/diagnosis/engine/engine.ts'
@@ -248,8 +248,8 @@ const events = fc.array(
   { maxLength: 20 },
 )
 
-test('the parts are whole, not negative, and add up to the wall time', () => {
-  fc.assert(
+test('the parts are whole, not negative, and add up to the wall time', async () => {
+  await fc.assert(
     fc.property(events, (history) => {
       const job = history.reduce((one, event) => event(one), new Job().launch(0).steps(2))
       const { wallMs, usefulMs, lostMs } = job.end()!
@@ -260,8 +260,8 @@ test('the parts are whole, not negative, and add up to the wall time', () => {
   )
 })
 
-test('a restart of the aggregator changes nothing', () => {
-  fc.assert(
+test('a restart of the aggregator changes nothing', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 89 }), fc.integer({ min: 1, max: 99 }), (first, second) => {
       const job = new Job().wait(2000).launch(0).wait(3000)
       job

@@ -102,7 +102,7 @@ def recorder():
     from torch.torch_version import TorchVersion
 
     found = {}
-    for version in ("2.5.1", "2.7.0", "2.9.1", "2.10.0", "2.15.0"):
+    for version in ("2.5.1", "2.7.0", "2.9.1", "2.10.0", "2.16.0"):
         flight_recorder.turn_on(types.SimpleNamespace(__version__=TorchVersion(version)))
         found[version] = [name for name in flight_recorder.SIZE_VARIABLES if os.environ.pop(name, None)]
     return found

@@ -11,7 +11,8 @@ import sys
 import time
 import traceback
 import warnings
-from typing import Any, Callable, Dict, List
+from collections.abc import Callable
+from typing import Any
 
 import torch
 import torch._dynamo
@@ -37,13 +38,13 @@ def delay() -> None:
     time.sleep(DELAY_S * dist.get_rank())
 
 
-def digest(model: nn.Module) -> Dict[str, Any]:
+def digest(model: nn.Module) -> dict[str, Any]:
     tensors = [each.to_local() if hasattr(each, "to_local") else each for each in model.state_dict().values()]
     content = b"".join(each.numpy().tobytes() for each in [*tensors, torch.get_rng_state()])
     return {"weights": hashlib.sha256(content).hexdigest()}
 
 
-def train(model: Any, step: Callable[[Any], Any] = lambda optimizer: optimizer.step) -> Dict[str, Any]:
+def train(model: Any, step: Callable[[Any], Any] = lambda optimizer: optimizer.step) -> dict[str, Any]:
     optimizer = torch.optim.Adam(model.parameters())
     run_step = step(optimizer)
     for batch in batches():
@@ -56,7 +57,7 @@ def train(model: Any, step: Callable[[Any], Any] = lambda optimizer: optimizer.s
     return digest(model)
 
 
-def ddp() -> Dict[str, Any]:
+def ddp() -> dict[str, Any]:
     model = DistributedDataParallel(network())
     result = train(model)
     with warnings.catch_warnings():
@@ -66,14 +67,14 @@ def ddp() -> Dict[str, Any]:
     return {**result, "isPortable": b"rankzero" not in saved.getvalue()}
 
 
-def fsdp() -> Dict[str, Any]:
+def fsdp() -> dict[str, Any]:
     model = network()
     mesh = dist.device_mesh.init_device_mesh("cpu", (2,))
     fully_shard(model[0], mesh=mesh)
     return train(fully_shard(model, mesh=mesh))
 
 
-def accumulation() -> Dict[str, Any]:
+def accumulation() -> dict[str, Any]:
     """Also has two optimizers and a loader worker."""
     model = DistributedDataParallel(network())
     optimizers = [torch.optim.SGD(model.module[index].parameters(), lr=0.1) for index in (0, 3)]
@@ -88,7 +89,7 @@ def accumulation() -> Dict[str, Any]:
     return digest(model)
 
 
-def by_hand() -> Dict[str, Any]:
+def by_hand() -> dict[str, Any]:
     model = network()
     optimizer = torch.optim.SGD(model.parameters(), lr=0.1)
     for batch in batches():
@@ -103,7 +104,7 @@ def by_hand() -> Dict[str, Any]:
     return digest(model)
 
 
-def compiled() -> Dict[str, Any]:
+def compiled() -> dict[str, Any]:
     """Compiles DDP, the optimizer, a collective, and a function that breaks the graph to load a batch."""
     model = torch.compile(DistributedDataParallel(network()), backend="aot_eager")
 
@@ -130,14 +131,14 @@ def compiled() -> Dict[str, Any]:
     return {**result, "breaks": breaks, "graphs": graphs}
 
 
-def subclass() -> Dict[str, Any]:
+def subclass() -> dict[str, Any]:
     """pybind11 must not mistake a wrapper for an override, and a traceback must not show one."""
 
     class Group(dist.ProcessGroup):  # type: ignore[misc]
         pass
 
     errors = []
-    calls: List[Callable[[], Any]] = [
+    calls: list[Callable[[], Any]] = [
         lambda: Group(0, 1).allreduce([torch.ones(1)]),
         lambda: dist.Work.wait("no work"),
     ]

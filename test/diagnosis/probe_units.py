@@ -8,7 +8,7 @@ import sys
 import unittest
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Any, Dict, List
+from typing import Any
 
 from rankzero._base.optimizer_steps import OptimizerSteps
 from rankzero._diagnosis import format, limits
@@ -24,7 +24,7 @@ class WithProbe(unittest.TestCase):
         self.probe = Probe(os.environ["RANKZERO_SHM_DIR"], {"instance": os.urandom(16).hex()})
         self.addCleanup(self.probe.close)
 
-    def records(self) -> List[Dict[str, Any]]:
+    def records(self) -> list[dict[str, Any]]:
         paths = sorted(Path(self.probe.directory).glob("records-*"))
         return [json.loads(line) for path in paths for line in path.read_text().splitlines()]
 
@@ -36,7 +36,7 @@ class Records(WithProbe):
         self.assertEqual([each["number"] for each in self.records()], list(range(80, 100)))
 
     def test_disables_a_check_that_raises_but_runs_its_cleanup(self) -> None:
-        calls: List[str] = []
+        calls: list[str] = []
         self.probe.on("step", lambda: 1 / 0)
         self.probe.on("batch", lambda: calls.append("batch"))
         self.probe.on("close", lambda: calls.append("close"))
@@ -63,7 +63,7 @@ class Timing(WithProbe):
         self.timer.end_step()
         self.probe.counters[format.STEPS] += 1
 
-    def samples(self) -> List[List[float]]:
+    def samples(self) -> list[list[float]]:
         self.probe.fire("exit")
         return [sample for record in self.records() for sample in record["samples"]]
 
@@ -149,7 +149,7 @@ class Cuda(unittest.TestCase):
     def compute(self, ms: int) -> None:
         self.gpu.enqueued_ms += ms
 
-    def end_step(self, is_behind: bool = False) -> List[List[float]]:
+    def end_step(self, is_behind: bool = False) -> list[list[float]]:
         self.steps += 1
         if not is_behind:
             self.gpu.finished_ms = self.gpu.enqueued_ms
@@ -221,7 +221,7 @@ class Steps(unittest.TestCase):
 
 
 class FlightRecorder(unittest.TestCase):
-    def unfinished(self, *calls: str) -> List[int]:
+    def unfinished(self, *calls: str) -> list[int]:
         """A call that ends with ! is complete."""
         entries = [
             {

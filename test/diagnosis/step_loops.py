@@ -9,7 +9,7 @@ import sys
 import traceback
 from pathlib import Path
 from types import FunctionType, SimpleNamespace
-from typing import Any, Dict, Optional
+from typing import Any
 from unittest import mock
 
 import rankzero
@@ -21,14 +21,14 @@ from ..unit.support import Journal
 
 
 class Loop:
-    def __init__(self, options: Dict[str, Any]) -> None:
+    def __init__(self, options: dict[str, Any]) -> None:
         self.options = options
         self.logger: Any = wandb.init() if options.get("counts") == "rows" else rankzero.init()
         self.run = getattr(self.logger, "_ours", self.logger)
         self.weight = torch.nn.Parameter(torch.zeros(1))
         self.optimizer = torch.optim.SGD([self.weight], lr=1)
 
-    def step_of(self, update: int, micro: int) -> Optional[int]:
+    def step_of(self, update: int, micro: int) -> int | None:
         get = self.options.get
         index = update % get("epoch", 10**6)
         steps = {

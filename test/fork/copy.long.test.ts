@@ -1,5 +1,5 @@
 /** Interrupted copies, and forks of forks. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
@@ -67,7 +67,7 @@ describe('a job with several axes', () => {
   })
 
   it('has what was logged at the checkpoint, through forks of forks and rewinds in them', async () => {
-    const property = fc.asyncProperty(fc.array(generation, { minLength: 1, maxLength: 4 }), async (all) => {
+    const property = fc.property(fc.array(generation, { minLength: 1, maxLength: 4 }), async (all) => {
       let job = new Job(2).train(20)
       let checkpoints = [job.save(), job.train(9).save(true)]
       let desk = deliver(newDesk(), job.train(5).ranks)

@@ -9,6 +9,6 @@ export const SOURCES = readdirSync(FOLDER).map((name) => join(FOLDER, name))
 /** @param {string} library The file to write. */
 export function buildSimulator(library) {
   // With this soname, PyTorch's dlopen("libcuda.so.1") finds the preloaded library.
-  const flags = ['-std=c++17', '-O1', '-w', '-shared', '-fPIC', '-pthread', '-Wl,-soname,libcuda.so.1']
+  const flags = ['-std=c++23', '-O1', '-w', '-shared', '-fPIC', '-pthread', '-Wl,-soname,libcuda.so.1']
   execFileSync('g++', [...flags, '-o', library, ...SOURCES.filter((file) => file.endsWith('.cpp'))])
 }

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { cpSync, readdirSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { isBundle } from '../../lib/derived/bundles.ts'
 import { openDerived } from '../../lib/derived/index.ts'
@@ -37,7 +37,7 @@ test('plain rows and merged files change no point, row or chart', async () => {
   const bundles = new Set<string>()
   const joinsOf = (ledger: Ledger): Entry[] =>
     [...entriesWith(ledger, ['note:joined'])].filter((one) => one.type === 'note' && one.kind === 'joined')
-  const law = fc.asyncProperty(
+  const law = fc.property(
     runsWithCuts,
     fc.integer({ min: 15, max: 120 }),
     async ({ entries, cuts }, size) => {

@@ -2,7 +2,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 import { PARTS } from '../../lib/indexer/parts.ts'
 import { ROWS, rowsPart } from '../../lib/indexer/rows.ts'
@@ -21,7 +21,7 @@ test('the rows equal those of export, whatever the reductions, rewinds, forks an
     file: fc.constantFrom(16, 64, 4096),
     plainRanks: fc.constantFrom(1, Infinity),
   })
-  const law = fc.asyncProperty(runsWithCuts, sizes, async ({ entries, cuts }, { pass, file, plainRanks }) => {
+  const law = fc.property(runsWithCuts, sizes, async ({ entries, cuts }, { pass, file, plainRanks }) => {
     const dir = mkdtempSync(join(root, 'run-'))
     const ledger = ledgerWith(dir, [])
     const parts = PARTS.map((part) => (part.key === ROWS ? rowsPart(file) : part))

@@ -2,7 +2,7 @@
 import { mkdtempSync, readdirSync, rmSync, truncateSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { CHECKPOINTS } from '../../lib/derived/checkpoints.ts'
 import { openDerived } from '../../lib/derived/index.ts'
@@ -119,7 +119,7 @@ function record(desk: Desk, rank: Trainer, step: number, choice: number): void {
 
 describe('a stream that starts from a checkpoint', () => {
   test('has the rows of a full replay, with late points, rewinds, roles and NaN', async () => {
-    const property = fc.asyncProperty(fc.noBias(fc.nat()), fc.nat(20), async (seed, tail) => {
+    const property = fc.property(fc.noBias(fc.nat()), fc.nat(20), async (seed, tail) => {
       const ledger = await indexed(randomRun(seed, 80), 25, tail)
       for (const name of ['rows', 'systems', 'entries'] as const) expectSameItems(name, ledger)
     })
@@ -146,7 +146,7 @@ describe('a stream that starts from a checkpoint', () => {
 
   test('has the texts, assets, counts, system metrics and entries of a full replay', async () => {
     const choices = fc.array(fc.noBias(fc.nat(9)), { minLength: 30, maxLength: 40 })
-    const property = fc.asyncProperty(choices, fc.nat(20), async (some, tail) => {
+    const property = fc.property(choices, fc.nat(20), async (some, tail) => {
       const ledger = await indexed(runWithPayloads(some).ledger.list, 25, tail)
       for (const name of ['texts', 'assets', 'counts', 'systems', 'parts'] as const)
         expectSameItems(name, ledger)
@@ -213,7 +213,7 @@ describe('the ledger entries that are read', () => {
   })
 })
 
-test('thinning keeps few checkpoints, and one near any position', () => {
+test('thinning keeps few checkpoints, and one near any position', async () => {
   const property = fc.property(fc.array(fc.integer({ min: 1, max: 100 }), { size: 'large' }), (passes) => {
     let [kept, end] = [[] as { pos: number }[], 0]
     for (const size of passes) kept = thinned([...kept, { pos: (end += size) }])
@@ -222,5 +222,5 @@ test('thinning keeps few checkpoints, and one near any position', () => {
       expect(pos - (kept[i - 1]?.pos ?? 0)).toBeLessThanOrEqual(Math.max(100, end - pos))
     }
   })
-  fc.assert(property, { numRuns: rounds(50) })
+  await fc.assert(property, { numRuns: rounds(50) })
 })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { closeSync, openSync, readFileSync, readdirSync, writeFileSync, writeSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { describe, expect, test } from 'vitest'
@@ -79,7 +79,7 @@ const forms = [
 ]
 
 describe.each(forms)('in $form', ({ ringBytes }) => {
-  test('a flipped byte makes one hole of one record with its points, never a wrong value', () => {
+  test('a flipped byte makes one hole of one record with its points, never a wrong value', async () => {
     const copy = finished(ringBytes)
     const journal = basename(copy.path)
     const places = [...copy.files].flatMap(([name, bytes]) => {
@@ -87,7 +87,7 @@ describe.each(forms)('in $form', ({ ringBytes }) => {
       const start = name === journal ? 4096 : 0
       return Array.from({ length: bytes.length - start }, (_, i) => ({ name, offset: start + i }))
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(places.length - 1), fc.integer({ min: 1, max: 255 }), (i, mask) => {
         restore(copy)
         const { name, offset } = places[i]!
@@ -121,7 +121,7 @@ describe.each(forms)('in $form', ({ ringBytes }) => {
     }
   })
 
-  test('any damage at all yields no wrong value', () => {
+  test('any damage at all yields no wrong value', async () => {
     const copy = finished(ringBytes)
     const names = [...copy.files.keys()].filter((name) => !name.endsWith('.lock'))
     const damage = fc.record({
@@ -129,7 +129,7 @@ describe.each(forms)('in $form', ({ ringBytes }) => {
       at: fc.double({ min: 0, max: 1, noNaN: true }),
       bytes: fc.uint8Array({ minLength: 1, maxLength: 200 }),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(damage, { minLength: 1, maxLength: 6 }), (all) => {
         restore(copy)
         for (const { name, at, bytes } of all) {

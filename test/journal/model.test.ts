@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { openReader } from '../../lib/journal/index.ts'
 import { Kind } from '../../lib/record/index.ts'
@@ -25,8 +25,8 @@ const act: fc.Arbitrary<Act> = fc.oneof(
  * Whatever a writer and an agent do in turns: delivered is what was accepted, in order, once; the rest is
  * counted.
  */
-test.each([4096, 16_384, 0])('a ring of %i bytes keeps every accepted record', (ringBytes) => {
-  fc.assert(
+test.each([4096, 16_384, 0])('a ring of %i bytes keeps every accepted record', async (ringBytes) => {
+  await fc.assert(
     fc.property(fc.array(act, { maxLength: 60 }), fc.integer({ min: 4e4, max: 2e5 }), (acts, overflowCap) => {
       const writer = journalIn(scratch(), { ringBytes, overflowCap })
       for (let n = 1; n <= 12; n++) writer.define(n, Array.from({ length: n }, (_, i) => `m${i}`), 0)

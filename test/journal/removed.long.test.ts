@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { createInterface, type Interface } from 'node:readline'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { listJournals, newInstanceId, openReader } from '../../lib/journal/index.ts'
 import type { JournalWriter } from '../../lib/journal/types.ts'
@@ -130,8 +130,9 @@ const act: fc.Arbitrary<Act> = fc.oneof(
   { weight: 4, arbitrary: fc.record({ do: fc.constantFrom('ack', 'tick', 'delete', 'look') }) },
 )
 
-test.each([4096, 16_384, 0])('deleted at any time, a ring of %i: all is there or counted', (ringBytes) => {
-  fc.assert(fc.property(fc.array(act, { maxLength: 40 }), (acts) => {
+test.each([4096, 16_384, 0])('deleted at any time, a ring of %i: all is there or counted',
+  async (ringBytes) => {
+  await fc.assert(fc.property(fc.array(act, { maxLength: 40 }), (acts) => {
     const dir = join(scratch(), 'shm')
     // Segments of 16 KiB, so that closed ones are deleted too: they are lost.
     const writer = journalIn(dir, { ringBytes, overflowCap: 1 << 16 })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { partOf, type Part } from '../../lib/launch/selection/core-part.ts'
 import { shellCommands, UNKNOWN } from '../../lib/launch/core-shell.ts'
@@ -29,9 +29,9 @@ describe('the commands of a shell script', () => {
     expect(shellCommands(['python', '-c', 'a'], {}, () => true)).toEqual([])
   })
 
-  test('any text is split without an error, and doubling a variable does not grow it for ever', () => {
+  test('any text is split without an error, and doubling a variable does not grow it for ever', async () => {
     const unit = fc.constantFrom(...'\'"\\$(){}<#`;=\n aN')
-    fc.assert(fc.property(fc.string({ unit }), (script) => Array.isArray(commands(script))))
+    await fc.assert(fc.property(fc.string({ unit }), (script) => Array.isArray(commands(script))))
     expect(commands(`N=x;${'N=$N$N;'.repeat(100)}a $N`)[0]![1]!.length).toBeLessThan(10_000)
   })
 })

@@ -51,7 +51,7 @@ function supervisor(mode: Parameters<typeof listen>[0], env: NodeJS.ProcessEnv =
   })
   const receive = async (signal: NodeJS.Signals, to: 'process' | 'group' = 'process'): Promise<void> => {
     expect(handlers(signal)).toHaveLength(1)
-    const handled: unknown = handlers(signal)[0]!(signal)
+    const handled: unknown = (handlers(signal)[0] as NodeJS.SignalsListener)(signal)
     if (to === 'group') children.at(-1)!.kill(signal)
     else vi.advanceTimersByTime(CANARY_MS)
     await handled

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { isDamaged, openLedger, type Entry, type EntryDraft } from '../../lib/ledger/index.ts'
 import { openSqlite } from '../../lib/ledger/sqlite.ts'
@@ -137,12 +137,12 @@ describe('damage in a ledger that is read in many steps', () => {
     .chain((some) => fc.boolean().map((long) => !long ? some : [...new Set(some.flatMap((one) =>
       Array.from({ length: LEDGER_READ_ENTRIES + 2 }, (_, i) => Math.min(max, one + i))))]))
 
-  it('is told where it is, and all else is read, wherever the steps end', () => {
+  it('is told where it is, and all else is read, wherever the steps end', async () => {
     // Around the ends of steps, and at most three of them.
     const counts = [1, 2, 3].flatMap((n) => [-1, 0, 1].map((by) => n * LEDGER_READ_ENTRIES + by))
     const cases = fc.constantFrom(...counts).chain((count) =>
       fc.tuple(fc.constant(count), positions(count - 1), positions(count - 1)))
-    fc.assert(fc.property(cases, ([count, goneList, changedList]) => {
+    await fc.assert(fc.property(cases, ([count, goneList, changedList]) => {
       rmSync(path, { force: true })
       const ledger = openLedger(path)
       const note = (pos: number): EntryDraft => ({ type: 'note', at: 3, kind: 'n', body: pos })

@@ -1,7 +1,7 @@
 /** Copies of a ledger that is being written: its files, and the pages of each, are of different moments. */
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { openLedger, type EntryDraft, type Ledger } from '../../lib/ledger/index.ts'
 import { openSqlite } from '../../lib/ledger/sqlite.ts'
@@ -147,8 +147,8 @@ describe.each([
   const index = fc.nat({ max: 2 * MOMENTS })
   const at = (i: number): Moment => moments[i % moments.length]!
 
-  it('has the newest entries of its files, whichever moments they are of, and can be continued', () => {
-    fc.assert(
+  it('has the newest entries of its files, whichever moments they are of, and can be continued', async () => {
+    await fc.assert(
       fc.property(index, index, (one, other) => {
         const [database, logs] = [at(one), at(other)]
         const alone = (): number => {
@@ -167,9 +167,9 @@ describe.each([
     )
   })
 
-  it('is a prefix or an error if its pages are of different moments, or if it is cut short', () => {
+  it('is a prefix or an error if its pages are of different moments, or if it is cut short', async () => {
     const share = fc.nat({ max: 100 }).map((percent) => percent / 100)
-    fc.assert(
+    await fc.assert(
       fc.property(index, index, index, share, fc.boolean(), (one, other, third, cut, grows) => {
         const [early, late] = [at(one), at(other)].sort((a, b) => a.last - b.last).map((m) => m.files['']!)
         const split = Math.floor((cut * early!.length) / PAGE) * PAGE

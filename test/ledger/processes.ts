@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 
-/** The compiled library: real processes cannot run TypeScript on Node 20. */
+/** Real processes load the compiled library, as users do. */
 export const DIST = resolve(process.env['RANKZERO_TEST_DIST'] ?? 'dist')
 
 /** A child that answers in JSON lines. */

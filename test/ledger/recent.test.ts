@@ -1,11 +1,11 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { withRecentEntries } from '../../lib/ledger/recent.ts'
 import { randomRun } from '../derived/random-run.ts'
 import { MemoryLedger } from '../state/desk.ts'
 import { observed } from './observed.ts'
 
-it('returns the entries of a growing ledger, whatever fits into memory', () => {
+it('returns the entries of a growing ledger, whatever fits into memory', async () => {
   const entries = randomRun(1)
   const property = fc.property(fc.nat(20_000), fc.array(fc.nat(6)), (bytesMax, distances) => {
     const ledger = new MemoryLedger()
@@ -15,7 +15,7 @@ it('returns the entries of a growing ledger, whatever fits into memory', () => {
       expect([...view.entries(from)]).toEqual([...ledger.entries(from)])
     }
   })
-  fc.assert(property, { numRuns: 20 })
+  await fc.assert(property, { numRuns: 20 })
 })
 
 it('reads the newest entries once, and forgets those beyond its limit', () => {

@@ -4,7 +4,7 @@
 import { copyFileSync, existsSync, mkdtempSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { openLedger, type EntryDraft, type Ledger } from '../../lib/ledger/index.ts'
 import { openSqlite } from '../../lib/ledger/sqlite.ts'
@@ -124,19 +124,19 @@ describe('a transaction that has written to the file', () => {
   })
 })
 
-/** better-sqlite3 gives a Buffer, node:sqlite an array of bytes. */
+/** node:sqlite gives an array of bytes. */
 const entriesOf = (ledger: Ledger): object[] => [...ledger.entries()]
   .map((one) => one.type === 'batch' ? { ...one, data: Buffer.from(one.data) } : one)
 
 describe('rows', () => {
-  it('are as SQLite has them, whatever their size', () => {
+  it('are as SQLite has them, whatever their size', async () => {
     // Around the sizes at which a row begins to need one more page.
     const sizes = fc.oneof(fc.integer({ min: 0, max: 20_000 }), fc.tuple(fc.integer({ min: 0, max: 5 }),
       fc.integer({ min: -90, max: 90 })).map(([pages, by]) => Math.max(0, pages * 4092 + 4061 + by)))
     const draft = fc.tuple(sizes, fc.boolean(), fc.maxSafeNat()).map(([size, isNote, n]): EntryDraft => isNote
       ? { type: 'note', at: n / 8, kind: 'ü', body: 'z'.repeat(size) }
       : { type: 'batch', at: n, instance: INSTANCE, firstSeq: n, lastSeq: n, data: Buffer.alloc(size, n) })
-    fc.assert(fc.property(fc.array(draft, { minLength: 1, maxLength: 200 }), (drafts) => {
+    await fc.assert(fc.property(fc.array(draft, { minLength: 1, maxLength: 200 }), (drafts) => {
       rmSync(path, { force: true })
       const ledger = openLedger(path)
       ledger.append(drafts)

@@ -2,7 +2,7 @@
  * Laws of a lease: several holders and a server, with calls and answers that are late or lost, clocks that
  * run on, and holders that stand still. The server is the one of this test, as etcd says that it works.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { LEASE_BEAT_PART, LEASE_MS, LEASE_SPARE_PART } from '../../lib/lock/limits.ts'
 import { LeaseCore, type LeaseAnswer, type LeaseEffect } from '../../lib/lock/core-lease.ts'
@@ -89,9 +89,10 @@ const step = fc.record({
 })
 
 describe('a lease', () => {
-  it.each([false, true])('is surely held by one at most, whatever is late or lost (waits: %s)', (waits) => {
+  it.each([false, true])('is surely held by one at most, whatever is late or lost (waits: %s)',
+    async (waits) => {
     let sure = 0
-    fc.assert(fc.property(fc.array(step, { minLength: 1, maxLength: 12 }), (steps) => {
+    await fc.assert(fc.property(fc.array(step, { minLength: 1, maxLength: 12 }), (steps) => {
       sure += play(steps, waits)
     }), { numRuns: 200 })
     expect(sure, 'somebody held it at all').toBeGreaterThan(1000)

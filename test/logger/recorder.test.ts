@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { REENTRANT_MAX } from '../../lib/logger/limits.ts'
 import { Recorder } from '../../lib/logger/recorder.ts'
@@ -108,11 +108,11 @@ describe('values', () => {
     expect([journal.lost, recorder.refusals.total]).toEqual([4, 0])
   })
 
-  it('never throws and never interleaves records, whatever is logged', () => {
+  it('never throws and never interleaves records, whatever is logged', async () => {
     const thing = fc.anything({
       withBigInt: true, withNullPrototype: true, withTypedArray: true, withMap: true,
     })
-    fc.assert(fc.property(fc.array(fc.tuple(thing, thing)), (calls) => {
+    await fc.assert(fc.property(fc.array(fc.tuple(thing, thing)), (calls) => {
       const other = new Recorder(new FakeJournal(), () => {})
       for (const [values, options] of calls) other.log(values as never, options as never)
     }))
@@ -169,10 +169,10 @@ describe('layouts', () => {
     expect(journal.points()).toHaveLength(20 * 8 + 4)
   })
 
-  it('write what was logged for any sequence of shapes', () => {
+  it('write what was logged for any sequence of shapes', async () => {
     const key = fc.constantFrom('a', 'b', 'c', '1:a', '', '1')
     const call = fc.dictionary(key, fc.oneof(fc.double(), fc.boolean(), fc.constant('no')))
-    fc.assert(fc.property(fc.array(call, { maxLength: 40 }), (calls) => {
+    await fc.assert(fc.property(fc.array(call, { maxLength: 40 }), (calls) => {
       const fake = new FakeJournal()
       const other = new Recorder(fake, () => {})
       calls.forEach((values, step) => other.log(values as never, { step }))

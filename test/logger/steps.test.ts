@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { STEP_MAX } from '../../lib/logger/limits.ts'
 import { Recorder } from '../../lib/logger/recorder.ts'
@@ -32,10 +32,10 @@ describe('calls without a step', () => {
     ['metrics that part keep what they had', [['abc'], ['abc'], ['ab', 0], ['c'], ['a']], [0, 1, 0, 2, 2]],
   ])('%s', (_, calls, steps) => expect(stepsOf(...calls)).toEqual(steps))
 
-  it('never take the place of a value, whatever was logged before', () => {
+  it('never take the place of a value, whatever was logged before', async () => {
     const names = fc.uniqueArray(fc.constantFrom(...'abcdef'), { minLength: 1 }).map((list) => list.join(''))
     const call = fc.tuple(names, fc.option(fc.nat(12), { nil: undefined }))
-    fc.assert(fc.property(fc.array(call, { maxLength: 60 }), (calls) => {
+    await fc.assert(fc.property(fc.array(call, { maxLength: 60 }), (calls) => {
       const seen = new Set<string>()
       const steps = stepsOf(...calls)
       let current = 0

@@ -1,5 +1,5 @@
 /** The steps of calls without a step, where a process and its children log for one rank. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { MATCH_DOUBT_MS } from '../../lib/aggregator/limits.ts'
 import { markOf, Placement } from '../../lib/record/call-mark.ts'
@@ -57,7 +57,7 @@ test('a file moves with the call that it is attached to', () => {
   expect(cluster.finish().bodiesOf(workers[2]!)).toMatchObject([{ name: 'plot', step: 1 }])
 })
 
-test('no value replaces another, however they arrive and whenever the aggregator is killed', () => {
+test('no value replaces another, however they arrive and whenever the aggregator is killed', async () => {
   const event = fc.record({
     who: fc.nat(2),
     names: fc.subarray(['a', 'b', 'c'], { minLength: 1 }),
@@ -79,5 +79,5 @@ test('no value replaces another, however they arrive and whenever the aggregator
     )
     expect(new Set(cells).size).toBe(events.flatMap(({ names }) => names).length)
   })
-  fc.assert(property, { seed: 1, numRuns: rounds(100) })
+  await fc.assert(property, { seed: 1, numRuns: rounds(100) })
 })

@@ -1,11 +1,11 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { append, countBelow, newSeries, numberAt } from '../../lib/state/calls/series.ts'
 import { rounds } from '../setup/tier.ts'
 
 const strides = fc.array(fc.tuple(fc.nat(3), fc.integer({ min: 1, max: 5 })), { maxLength: 30 })
 
-test('a series answers as its list does, or with NaN for what it has dropped', () => {
+test('a series answers as its list does, or with NaN for what it has dropped', async () => {
   const property = fc.property(strides, fc.integer({ min: 1, max: 30 }), (runs, runsMax) => {
     const [series, list] = [newSeries(), [] as number[]]
     for (const [stride, count] of runs) for (let i = 0; i < count; i++) list.push((list.at(-1) ?? 0) + stride)
@@ -23,5 +23,5 @@ test('a series answers as its list does, or with NaN for what it has dropped', (
     const below = values.map((value) => (isKnown(value) ? list.filter((one) => one < value).length : NaN))
     expect(values.map((value) => countBelow(series, value))).toEqual(below)
   })
-  fc.assert(property, { numRuns: rounds(1000) })
+  await fc.assert(property, { numRuns: rounds(1000) })
 })

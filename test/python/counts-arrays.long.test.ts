@@ -1,5 +1,5 @@
 /** run.histogram and run.confusion with the arrays and tensors of NumPy and torch. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { histogramOf, type Histogram } from '../../lib/record/histogram.ts'
 import { binsOf, MIXED } from '../record/numbers.ts'
@@ -8,8 +8,8 @@ import { python, VENV_PYTHON } from './kit.ts'
 const hexOf = (values: readonly number[]): string =>
   `${Buffer.from(Float64Array.from(values).buffer).toString('hex')}\n`
 
-it('NumPy and torch give the bins that Node gives the same numbers, in pieces of any size', () => {
-  const all = fc.sample(fc.array(MIXED, { maxLength: 60 }), { numRuns: 300, seed: 11 })
+it('NumPy and torch give the bins that Node gives the same numbers, in pieces of any size', async () => {
+  const all = await fc.sample(fc.array(MIXED, { maxLength: 60 }), { numRuns: 300, seed: 11 })
   const said = python(`
 import json, sys
 import numpy as np, torch

@@ -1,5 +1,5 @@
 /** run.histogram and run.confusion: the same bins as in Node, on the whole road, and merged over ranks. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, describe, expect, it } from 'vitest'
 import { histogramOf, histogramOfBins, type Histogram } from '../../lib/record/histogram.ts'
 import { Kind } from '../../lib/record/index.ts'
@@ -11,8 +11,8 @@ import { rounds } from '../setup/tier.ts'
 const places: Place[] = []
 afterAll(() => places.forEach((place) => place.dispose()))
 
-it('a histogram has the bins that Node gives the same numbers, whole or in parts', () => {
-  const all = fc.sample(fc.array(MIXED, { maxLength: 60 }), { numRuns: rounds(500), seed: 7 })
+it('a histogram has the bins that Node gives the same numbers, whole or in parts', async () => {
+  const all = await fc.sample(fc.array(MIXED, { maxLength: 60 }), { numRuns: rounds(500), seed: 7 })
   const said = python(`
 import json, struct, sys
 from rankzero._media.histogram import histogram_of
@@ -31,10 +31,10 @@ for line in sys.stdin:
   })
 })
 
-it('counts with edges become the same in Python and Node', () => {
+it('counts with edges become the same in Python and Node', async () => {
   const width = fc.oneof(fc.double({ min: 0, max: 9, noNaN: true }), fc.constant(0.1))
   const edged = fc.array(fc.record({ count: fc.nat(50), width }), { minLength: 1, maxLength: 40 })
-  const all = fc.sample(edged, { numRuns: rounds(300), seed: 3 }).map((bins) => ({
+  const all = (await fc.sample(edged, { numRuns: rounds(300), seed: 3 })).map((bins) => ({
     counts: bins.map(({ count }) => count),
     edges: bins.reduce((edges, { width }) => [...edges, edges.at(-1)! + width], [-3.5]),
   }))

@@ -1,4 +1,4 @@
-/** The package: that it installs, that its syntax is that of Python 3.8. `npm run lint` checks its types. */
+/** The package: that it installs, that its syntax is that of Python 3.11. `npm run lint` checks its types. */
 import { spawnSync } from 'node:child_process'
 import { cpSync, readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -63,13 +63,13 @@ const PLUGS = {
   transformers: ['transformers'], xgboost: ['xgboost'],
 }
 
-it('its syntax is that of Python 3.8, and it imports nothing but the standard library', () => {
+it('its syntax is that of Python 3.11, and it imports nothing but the standard library', () => {
   const code = `
 import ast, json, pathlib, sys
 plugs = json.loads('${JSON.stringify(PLUGS)}')
 root = pathlib.Path("${CLIENT}/rankzero")
 for file in root.rglob("*.py"):
-    tree = ast.parse(file.read_text(encoding="utf-8"), feature_version=(3, 8))
+    tree = ast.parse(file.read_text(encoding="utf-8"), feature_version=(3, 11))
     for node in ast.walk(tree):
         names = [alias.name for alias in node.names] if isinstance(node, ast.Import) else \\
             [node.module] if isinstance(node, ast.ImportFrom) and node.level == 0 else []

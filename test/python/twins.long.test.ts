@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { cpSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { findPython, pythonFindings } from '../../lib/cli/doctor/python.ts'
 import { ownFile, VERSION } from '../../lib/base/package.ts'
@@ -60,7 +60,7 @@ const aCase = fc.record({
 
 interface Played { times: number[]; states: string[]; inC: number }
 
-itInEachPython('both twins write the same bytes for the same calls', (program) => {
+itInEachPython('both twins write the same bytes for the same calls', async (program) => {
   const dir = scratch()
   const play = (RANKZERO_NATIVE: string, cases: object[]): Played[] => JSON.parse(execFileSync(
     program, ['-B', '-X', 'dev', join(import.meta.dirname, 'twins.py'), dir],
@@ -70,7 +70,7 @@ itInEachPython('both twins write the same bytes for the same calls', (program) =
     },
   )) as Played[]
   // All cases in one process, as its start costs more than a case.
-  const cases = fc.sample(aCase, { seed: 1, numRuns: program === PYTHON ? 40 : 8, unbiased: true })
+  const cases = await fc.sample(aCase, { seed: 1, numRuns: program === PYTHON ? 40 : 8, unbiased: true })
   const compiled = play('1', cases)
   const pure = play('0', cases.map((each, i) => ({ ...each, times: compiled[i]?.times })))
   compiled.forEach(({ states }, i) => { expect(states, `case ${i}`).toEqual(pure[i]?.states) })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   blockLine, Collapser, parseBlock, prefixOf, shownBlock, type Block, type PayloadReader, type Stream,
@@ -93,8 +93,8 @@ const steps = (ranks: number, texts: number): fc.Arbitrary<Step[]> => fc.array(f
 }), { maxLength: 200 })
 
 describe('laws, for any lines of any ranks', () => {
-  it('each line is shown once, by the ranks that said it, in their order, in time', () => {
-    fc.assert(fc.property(
+  it('each line is shown once, by the ranks that said it, in their order, in time', async () => {
+    await fc.assert(fc.property(
       steps(5, 6), fc.constantFrom(3, 20, 1000), fc.option(fc.nat(4)), (said, lines, closed) => {
         const collapser = new Collapser({ holdMs: 250, lines, chars: 1e6 })
         for (let rank = 0; rank < 5; rank++) collapser.open(rank)
@@ -125,9 +125,9 @@ describe('laws, for any lines of any ranks', () => {
       },
     ), { numRuns: 300 })
   })
-  it('ranks that say the same in the same order are one rank, however they are mixed', () => {
+  it('ranks that say the same in the same order are one rank, however they are mixed', async () => {
     const mixed = fc.tuple(fc.array(fc.nat(3), { maxLength: 30 }), fc.array(fc.nat(3), { maxLength: 120 }))
-    fc.assert(fc.property(mixed, ([script, turns]) => {
+    await fc.assert(fc.property(mixed, ([script, turns]) => {
       const collapser = new Collapser(BOUNDS)
       const at = [0, 0, 0, 0]
       for (const rank of [...turns, ...at.flatMap((_, r) => script.map(() => r))]) {

@@ -1,5 +1,5 @@
 /** The events of `follow()`, applied in order, equal `export`. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import type { Ledger } from '../../lib/ledger/index.ts'
 import type { RunEvent } from '../../lib/query/follow/events.ts'
@@ -18,36 +18,31 @@ const exported = (ledger: Ledger, metric?: string) =>
   byKey([...rowTables(ledger, { metric })].flatMap((table) => [...objectsOf(table, (value) => value)]))
 
 /** What happens at each cut of the ledger. `kept`: the share of its events that a restarted consumer has. */
-const incidents = fc.infiniteStream(
+const incidents = fc.iterator(
   fc.record({ isKilled: fc.boolean(), isIndexed: fc.boolean(), kept: fc.option(fc.nat(100), { freq: 2 }) }),
 )
 
 it('under rewinds, late values, a killed aggregator and restarts from any cursor', async () => {
   const options = fc.record({ metric: fc.constantFrom(undefined, '*'), tableRows: fc.constantFrom(40, 1e4) })
-  const property = fc.asyncProperty(
-    runsWithCuts,
-    options,
-    incidents,
-    async ({ entries, cuts }, wanted, next) => {
-      const ledger = ledgerWith(scratch('shm'), [])
-      const events: RunEvent[] = []
-      let follower = new Follower(ledger, wanted)
-      for (const [at, cut] of [...cuts, entries.length].entries()) {
-        const { isKilled, isIndexed, kept } = next.next().value
-        ledger.append(entries.slice(cuts[at - 1] ?? 0, cut))
-        if (isIndexed) await indexInPasses(ledger, 40)
-        if (kept !== null) {
-          events.length = Math.round((events.length * kept) / 100)
-          follower = new Follower(ledger, wanted, events.at(-1)?.cursor)
-        }
-        const isOver = isKilled || at === cuts.length
-        events.push(...follower.read(isOver ? 'interrupted' : 'live'))
-        if (isOver)
-          expect([events.at(-1)?.type, applied(events)]).toEqual(['end', exported(ledger, wanted.metric)])
+  const property = fc.property(runsWithCuts, options, incidents, async ({ entries, cuts }, wanted, next) => {
+    const ledger = ledgerWith(scratch('shm'), [])
+    const events: RunEvent[] = []
+    let follower = new Follower(ledger, wanted)
+    for (const [at, cut] of [...cuts, entries.length].entries()) {
+      const { isKilled, isIndexed, kept } = next.next().value
+      ledger.append(entries.slice(cuts[at - 1] ?? 0, cut))
+      if (isIndexed) await indexInPasses(ledger, 40)
+      if (kept !== null) {
+        events.length = Math.round((events.length * kept) / 100)
+        follower = new Follower(ledger, wanted, events.at(-1)?.cursor)
       }
-      ledger.close()
-    },
-  )
+      const isOver = isKilled || at === cuts.length
+      events.push(...follower.read(isOver ? 'interrupted' : 'live'))
+      if (isOver)
+        expect([events.at(-1)?.type, applied(events)]).toEqual(['end', exported(ledger, wanted.metric)])
+    }
+    ledger.close()
+  })
   await fc.assert(property, { numRuns: rounds(8), endOnFailure: true })
 })
 

@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, describe, expect, it } from 'vitest'
 import { openDerived, type Derived } from '../../lib/derived/index.ts'
 import { Derived as DerivedFiles, pinDerived } from '../../lib/derived/manifest.ts'
@@ -131,8 +131,8 @@ function expectSummaryOf(all: readonly Cells[], overview: Overview, options: Ove
 }
 
 describe('in random runs', () => {
-  it('an overview summarizes the rows', () => {
-    fc.assert(
+  it('an overview summarizes the rows', async () => {
+    await fc.assert(
       fc.property(runsWithCuts, queries, ({ entries, cuts }, options) => {
         const ledger = open(entries.slice(0, cuts.at(-1)))
         const [history, rows] = [historyOf(ledger), cellsIn(rowTables(ledger, { metric: '*' }))]
@@ -145,8 +145,8 @@ describe('in random runs', () => {
     )
   })
 
-  it('no row or point changes outside the reported steps', () => {
-    fc.assert(
+  it('no row or point changes outside the reported steps', async () => {
+    await fc.assert(
       fc.property(runsWithCuts, fc.nat(30), ({ entries, cuts }, ahead) => {
         const ledger = open(entries)
         const contentOf = (prefix: Ledger): Map<string, string> => {
@@ -182,7 +182,7 @@ describe('in random runs', () => {
       blockBuckets: fc.constantFrom(1, 4, 256),
     })
     const several = fc.array(queries, { minLength: 3, maxLength: 3 })
-    const property = fc.asyncProperty(
+    const property = fc.property(
       runsWithCuts,
       sizes,
       fc.integer({ min: 12, max: 80 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { points, rows } from '../../lib/query/tables/export-rows.ts'
 import { stepsOfFlags, stepsOfOptions, type StepOptions } from '../../lib/query/tables/step-options.ts'
@@ -42,7 +42,7 @@ describe('samples', () => {
     expect(stepsOf(rows(ledger, { samples: 3 }))).toEqual([0, 123, 499])
   })
 
-  test('of any curve are as many as asked for, with its extremes and without large gaps', () => {
+  test('of any curve are as many as asked for, with its extremes and without large gaps', async () => {
     const value = fc.oneof({ weight: 8, arbitrary: fc.integer({ min: -3, max: 3 }) }, fc.constant(NaN))
     const curve = fc.array(value, { minLength: 1, maxLength: 200, size: 'max' })
     const check = (values: number[], samples: number): void => {
@@ -65,7 +65,7 @@ describe('samples', () => {
       const gap = Math.max(...steps.slice(1).map((step, i) => step - steps[i]!))
       expect(gap).toBeLessThanOrEqual(2 * Math.ceil(values.length / ((samples - 5) >> 1)))
     }
-    fc.assert(fc.property(curve, fc.integer({ min: 7, max: 60 }), check), { numRuns: 60 })
+    await fc.assert(fc.property(curve, fc.integer({ min: 7, max: 60 }), check), { numRuns: 60 })
   })
 
   test('are unaltered rows and points, however little memory there is', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Figures } from '../../lib/query/tables/core-figures.ts'
 import { orderOf, sorted, type Order } from '../../lib/query/core-order.ts'
@@ -42,10 +42,10 @@ const odd = fc.constantFrom(0, -0, 1, -1, NaN, Infinity, -Infinity, 5e-324, 1e-2
 const value = fc.oneof({ weight: 9, arbitrary: fc.double({ noNaN: true, min: -1e6, max: 1e6 }) }, odd)
 const weight = fc.oneof({ weight: 5, arbitrary: fc.constantFrom(NaN, 1, 32) }, odd, fc.double())
 
-test('the figures of a plain row are those of any row, bit for bit', () => {
+test('the figures of a plain row are those of any row, bit for bit', async () => {
   let plain = 0
   const rowsOfAny = fc.array(fc.tuple(value, weight), { minLength: 1, maxLength: 40 })
-  fc.assert(fc.property(rowsOfAny, (row) => {
+  await fc.assert(fc.property(rowsOfAny, (row) => {
     const sample = { ...newSample(row.length), n: row.length }
     row.forEach(([one, its], i) => {
       sample.ranks[i] = 2 * i
@@ -64,13 +64,13 @@ test('the figures of a plain row are those of any row, bit for bit', () => {
   expect(plain).toBeGreaterThan(100)
 })
 
-test('the order of records is the same by merging as by comparing', () => {
+test('the order of records is the same by merging as by comparing', async () => {
   const step = fc.integer({ min: 0, max: 12 })
   const stretch = fc.array(step, { maxLength: 12 }).map((steps) => steps.sort((a, b) => a - b))
   const steps = fc.array(stretch, { minLength: 1, maxLength: 3 }).map((all) => all.flat())
   // A life has several shapes, and in each of them layouts: the seqs of all of them take turns.
   const life = fc.tuple(fc.array(steps, { minLength: 1, maxLength: 2 }), fc.constantFrom(0, 0, 5))
-  fc.assert(fc.property(fc.array(life, { minLength: 1, maxLength: 4 }), (lives) => {
+  await fc.assert(fc.property(fc.array(life, { minLength: 1, maxLength: 4 }), (lives) => {
     const records = lives.flatMap(([shapes, turn], life) => shapes.map((all, nth) => ({
       life, n: all.length, steps: Float64Array.from(all),
       seqs: Float64Array.from(all, (_, i) => 2 * (turn === 0 ? i : i - i % turn + turn - i % turn) + nth),

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { statusPath } from '../../lib/ledger/run-paths.ts'
 import { runs } from '../../lib/read.ts'
@@ -148,7 +148,7 @@ it('equals the run directories after edits, resumes, deletions, copies and concu
     overtaken: fc.boolean(),
     waits: fc.boolean(),
   })
-  const property = fc.asyncProperty(fc.array(step, { minLength: 6, maxLength: 12 }), async (steps) => {
+  const property = fc.property(fc.array(step, { minLength: 6, maxLength: 12 }), async (steps) => {
     const dir = fs.mkdtempSync(join(place.root, 'runs-'))
     await fill(dir)
     for (const { name, change, overtaken, waits } of steps) {

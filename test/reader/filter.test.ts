@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { parseFilter } from '../../lib/reader/core-filter.ts'
 import { queryRuns, type RunQuery } from '../../lib/reader/core-run-query.ts'
@@ -215,7 +215,7 @@ test('an assigned summary value wins over the best and the last one', () => {
   expect(listed({ filter: 'last.val/acc<0.5' })).toEqual(['E'])
 })
 
-test('any text gives a filter or an error with a position inside it', () => {
+test('any text gives a filter or an error with a position inside it', async () => {
   const piece = fc.constantFrom(
     ...'"\'\\-=!<>:,[]()&|* \n1',
     ' in ',
@@ -228,7 +228,7 @@ test('any text gives a filter or an error with a position inside it', () => {
     'params.',
     '__proto__',
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: piece, maxLength: 12 }), (text) => {
       const { error, matches } = parseFilter(text, RUNS)
       expect(error?.at ?? 0).toBeLessThanOrEqual(text.length)
@@ -238,9 +238,9 @@ test('any text gives a filter or an error with a position inside it', () => {
   )
 })
 
-test('comparisons and their negations agree with JavaScript for any numbers', () => {
+test('comparisons and their negations agree with JavaScript for any numbers', async () => {
   const number = fc.double({ noNaN: true })
-  fc.assert(
+  await fc.assert(
     fc.property(number, number, fc.boolean(), (x, other, isSame) => {
       const y = isSame ? x : other
       const run = runLine('r', { params: { x } })
@@ -255,9 +255,9 @@ test('comparisons and their negations agree with JavaScript for any numbers', ()
 
 const quote = (text: string): string => `"${text.replaceAll(/["\\]/g, String.raw`\$&`)}"`
 
-test('any name and value can be quoted', () => {
+test('any name and value can be quoted', async () => {
   const text = fc.oneof(fc.string(), fc.string({ unit: fc.constantFrom(...'"\\, =\nÉ😀') }))
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (key, value) => {
       const runs = [value, `${value}x`].map((one) => runLine('r', { params: { [key]: one } }))
       const { matches } = parseFilter(`${quote(`params.${key}`)}=${quote(value)}`, runs)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { HISTOGRAM_BINS_MAX } from '../../lib/record/limits.ts'
 import { asConfusion, matrixOf, mergeConfusions, type Confusion } from '../../lib/record/confusion.ts'
@@ -6,8 +6,8 @@ import { asHistogram, edgesOf, histogramOf, mergeHistograms } from '../../lib/re
 import { binsOf, MIXED } from './numbers.ts'
 
 describe('a histogram', () => {
-  it('of parts is that of the whole, whatever the parts and their order are', () => {
-    fc.assert(fc.property(fc.array(fc.array(MIXED, { maxLength: 30 }), { maxLength: 6 }), (parts) => {
+  it('of parts is that of the whole, whatever the parts and their order are', async () => {
+    await fc.assert(fc.property(fc.array(fc.array(MIXED, { maxLength: 30 }), { maxLength: 6 }), (parts) => {
       const whole = histogramOf(parts.flat())
       const merged = mergeHistograms(parts.map(histogramOf))
       expect(binsOf(merged)).toEqual(binsOf(whole))
@@ -16,8 +16,8 @@ describe('a histogram', () => {
     }), { numRuns: 1000 })
   })
 
-  it('has each value in its bin, and the narrowest bins that are not too many', () => {
-    fc.assert(fc.property(fc.array(MIXED, { minLength: 1, maxLength: 50 }), (values) => {
+  it('has each value in its bin, and the narrowest bins that are not too many', async () => {
+    await fc.assert(fc.property(fc.array(MIXED, { minLength: 1, maxLength: 50 }), (values) => {
       const histogram = histogramOf(values)
       const { e, first, counts, min, max } = histogram
       const finite = values.filter(Number.isFinite)

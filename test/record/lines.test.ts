@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { CONSOLE_LINE_CHARS_MAX, CONSOLE_SETTLE_MS } from '../../lib/record/limits.ts'
 import { Lines, uncoloured } from '../../lib/record/lines.ts'
@@ -71,25 +71,25 @@ describe('lines of a console', () => {
     expect(lines.open()).toBeNull()
   })
 
-  it('do not depend on where the text is cut', () => {
+  it('do not depend on where the text is cut', async () => {
     const text = fc.array(fc.constantFrom(
       'a', 'bc', ' ', '\n', '\r', '\r\n', '\b', '\t', '\x1b[31m', '\x1b[K', '\x1b[2K', '\x1b[1G',
       '\x1b]0;t\x07', '\x1b[?25h', '\x1b', '[', 'é', '\x9b',
     ), { maxLength: 40 }).map((parts) => parts.join(''))
-    fc.assert(fc.property(text, fc.array(fc.nat(80), { maxLength: 6 }), (whole, cuts) => {
+    await fc.assert(fc.property(text, fc.array(fc.nat(80), { maxLength: 6 }), (whole, cuts) => {
       const at = [0, ...cuts.filter((cut) => cut <= whole.length).sort((a, b) => a - b), whole.length]
       const pieces = at.slice(1).map((end, i) => whole.slice(at[i], end))
       expect(linesOf(...pieces)).toEqual(linesOf(whole))
     }), { numRuns: rounds(500) })
   })
 
-  it('never hold more than text and colours, and never too many rows', () => {
+  it('never hold more than text and colours, and never too many rows', async () => {
     const noise = fc.array(fc.oneof(
       fc.string({ unit: 'binary', maxLength: 5 }),
       fc.constantFrom(
         '\n', '\r', '\x1b[A', '\x1b[999A', '\x1b[B', '\x1b[999B', '\x1b[J', '\x1b[5F', '\x1b[2E'),
     ), { maxLength: 100 })
-    fc.assert(fc.property(noise, (pieces) => {
+    await fc.assert(fc.property(noise, (pieces) => {
       const control = /[\x00-\x08\x0a-\x1f\x7f-\x9f]/
       expect(linesOf(...pieces).filter((line) => control.test(uncoloured(line)))).toEqual([])
     }))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Histogram } from '../../lib/record/histogram.ts'
 
 /** Any double; and those that people have, which share bins. */

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Kind } from '../../lib/record/index.ts'
 import { redactDocument, redactRecord } from '../../lib/record/redaction.ts'
@@ -109,8 +109,8 @@ describe('a configuration', () => {
     expect(Object.values(withoutSecrets({ 'https://a@host': 1, 'https://b@host': 2 }))).toEqual([1, 2])
   })
 
-  test('of any shape is not changed in place', () => {
-    fc.assert(fc.property(fc.jsonValue(), (value) => {
+  test('of any shape is not changed in place', async () => {
+    await fc.assert(fc.property(fc.jsonValue(), (value) => {
       const config = { hf_token: value, other: value }
       const before = JSON.stringify(config)
       withoutSecrets(config)

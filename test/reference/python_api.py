@@ -113,12 +113,12 @@ def parameters(function):
 
 def type_of(annotation):
     text = ast.unparse(annotation).replace("'", "").replace("Union[str, os.PathLike[str]]", "Path")
-    return re.sub(r"^Optional\[(.*)\]$", r"\1 | None", text)
+    return re.sub(r"^Optional\[(.*)\]$", r"\1 | None", text.replace("builtins.", ""))
 
 
 def shown_type(kind):
     """The signature shows which arguments may be None."""
-    return "" if kind == "Any" else f" (`{kind.replace(' | None', '')}`)"
+    return "" if kind == "Any" else f" (`{kind.removesuffix(' | None')}`)"
 
 
 def public_members(node):

@@ -16,12 +16,11 @@ import { openDashboard, outlineOf } from './dashboard.ts'
 import { releases, type Expected, type Outputs, type Recorded, type Release } from './releases.ts'
 import { BUCKET, filesIn, job, Sandbox, type Env } from './sandbox.ts'
 
-/** Only the packages are this checkout's. The first release looks for SQLite among them. */
+/** Only the packages are this checkout's. */
 const BUILD = `
 git -C "$1" archive "$2" lib native package.json rolldown.config.js tsconfig.json | tar -x
-mkdir node_modules native/build
-ln -s "$1"/node_modules/* "$1/native/build/sqlite/node_modules/better-sqlite3" node_modules
-ln -s "$1/native/build/sqlite" native/build
+mkdir node_modules
+ln -s "$1"/node_modules/* node_modules
 node native/build.js
 "$1/node_modules/.bin/rolldown" -c > /dev/null`
 

@@ -1,5 +1,5 @@
 /** The index of a bucket that several stores push to. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { describeVersion, REFERENCE_NAME, type Descriptor } from '../../lib/artifact/oci/core-manifest.ts'
 import {
@@ -13,9 +13,10 @@ function offer(store: number, version: number): Entry {
   return { name: 'net', version, at, manifest, aliases: [['best', at]], ...rest }
 }
 
-test('in any order of pushes, each version keeps a number of its own, and the newest has the alias', () => {
+test('in any order of pushes, each version keeps a number of its own, and the newest has the alias',
+  async () => {
   const pushes = fc.array(fc.tuple(fc.nat(2), fc.integer({ min: 1, max: 4 })), { minLength: 1 })
-  fc.assert(fc.property(pushes, (all) => {
+  await fc.assert(fc.property(pushes, (all) => {
     let index = emptyIndex()
     const times = new Map<number, number>()
     for (const pushed of all.map(([store, version]) => offer(store, version))) {
@@ -44,11 +45,11 @@ test('descriptors of other tools are kept, and an index of another tool is refus
   expect(() => parseIndex('{"schemaVersion":2,"manifests":[]}', 'there')).toThrow('another tool')
 })
 
-test('every name and alias gets an OCI reference of its own, and is read back unchanged', () => {
+test('every name and alias gets an OCI reference of its own, and is read back unchanged', async () => {
   const component = '[A-Za-z0-9]+(([-._:@+]|--)[A-Za-z0-9]+)*'
   const word = fc.string({ unit: fc.constantFrom(...'ab-_.= é模+'), minLength: 1, maxLength: 4 })
   const names = fc.uniqueArray(fc.array(word, { minLength: 1, maxLength: 2 }).map((parts) => parts.join('/')))
-  fc.assert(fc.property(names, word, (all, alias) => {
+  await fc.assert(fc.property(names, word, (all, alias) => {
     const index = emptyIndex()
     addEntries(index, all.map((name, i) => ({ ...offer(i, 1), name, aliases: [[alias, 1]] })))
     const { manifests } = JSON.parse(indexText(index)) as { manifests: Descriptor[] }

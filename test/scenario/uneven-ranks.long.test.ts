@@ -1,7 +1,7 @@
 /** Ranks that log differently, and values that a row cannot show: from each client to rows and warnings. */
 import { spawnSync } from 'node:child_process'
 import { join, resolve } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { Committer } from '../../lib/aggregator/commit.ts'
 import { Intake } from '../../lib/aggregator/intake.ts'
@@ -139,7 +139,7 @@ const lossesOf = (journal: Journal): [step: number, loss: number][] =>
 it.each(['node', 'python', 'wandb', 'comet', 'tensorboard', 'mlflow'])(
   "each row has one batch, at rank 0's step: %s",
   async (api) => {
-    const all = fc.sample(designs, sized({ long: 50, full: 500 }))
+    const all = await fc.sample(designs, sized({ long: 50, full: 500 }))
     const jobs = all.map((one) => Array.from({ length: one.ranks }, (_, rank) => callsOf(one, rank)))
     let drifted = 0
     for (const [i, journals] of journalsOf(api, jobs).entries()) {

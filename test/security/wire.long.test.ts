@@ -39,7 +39,7 @@ function raw(port: number): { socket: Socket; closed: () => boolean; got: Buffer
   let closed = false
   const got: Buffer[] = []
   const socket = connect(port, '127.0.0.1').on('error', () => {}).on('close', () => { closed = true })
-    .on('data', (bytes) => got.push(bytes))
+    .on('data', (bytes: Buffer) => got.push(bytes))
   cleanups.push(() => socket.destroy())
   return { socket, closed: () => closed, got }
 }

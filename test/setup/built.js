@@ -1,5 +1,5 @@
 /**
- * Tests that start processes start what is built, as Node 20 knows no TypeScript. Before such tests, dist/ is
+ * Tests that start processes start what is built, because that is what users run. Before such tests, dist/ is
  * built again where it is older than lib/; who runs others waits for nothing.
  */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds the Horovod wheel for the torch of a virtual environment, for gloo and MPI on the CPU.
 # usage: horovod.sh VENV WHEELS
-# Horovod 0.28.1 is older than C++20, which torch 2.15 asks for: some words of its files are changed.
+# Horovod 0.28.1 is older than C++20, which torch asks for: some words of its files are changed.
 set -euo pipefail
 venv=$1 wheels=$2
 work=$(mktemp -d)
@@ -22,6 +22,8 @@ sed -i 's/ReductionFunction/Reducer/' third_party/gloo/gloo/allreduce.cc
 sed -i 's|<torch/extension.h>|<torch/csrc/utils/pybind.h>|; s|<torch/torch.h>|<torch/types.h>|' \
   horovod/torch/{adapter_v2.h,mpi_ops_v2.cc}
 
+# CMake 4 refuses the old minimum that its vendored libraries declare, and GCC no longer includes <cstdint> for them.
+export CMAKE_POLICY_VERSION_MINIMUM=3.5 CXXFLAGS='-include cstdint'
 export HOROVOD_WITH_PYTORCH=1 HOROVOD_WITH_GLOO=1 HOROVOD_WITH_MPI=1
 export HOROVOD_WITHOUT_TENSORFLOW=1 HOROVOD_WITHOUT_MXNET=1
 MAKEFLAGS=-j$(nproc) pip wheel --no-build-isolation --no-deps -w "$work/wheels" .

@@ -10,10 +10,12 @@ import {
 } from 'node:fs'
 import { arch } from 'node:os'
 import { join } from 'node:path'
-import { installPython, missingPythons } from './pythons.js'
+import { installPython, missingPythons, pythonOf } from './pythons.js'
 import { relocate } from './relocate.js'
-import { CACHE, INSTALLED, JUPYTER_LIST, jupyterFolder, LISTS, stamp, VENV } from './stamps.js'
-import { ask, keyOf, makeSteps } from './steps.js'
+import {
+  CACHE, INSTALLED, JUPYTER_LIST, jupyterFolder, LISTS, PYTHON_VERSION, stamp, VENV,
+} from './stamps.js'
+import { keyOf, makeSteps } from './steps.js'
 
 const here = import.meta.dirname
 const python = join(VENV, 'bin/python')
@@ -47,10 +49,6 @@ function onPath(command) {
 
 function missingPackages() {
   const missing = Object.entries(SYSTEM).filter(([command]) => !onPath(command)).map(([, name]) => name)
-  // A Python of one's own (pyenv) has both; Debian's has them in packages apart.
-  const include = 'sysconfig.get_path("include") + "/Python.h"'
-  const both = ask(`import ensurepip, sysconfig; open(${include}); print("both")`) === 'both'
-  if (!existsSync(python) && !both) missing.push('python3-venv', 'python3-dev')
   return [...new Set(missing)]
 }
 
@@ -65,7 +63,9 @@ const apt = (packages) => step(`apt: ${packages.join(' ')}`, async () => {
 })
 
 const pythonParts = () => step('Python parts (torch and others)', async () => {
-  if (!existsSync(python)) await run('python3', ['-m', 'venv', VENV], PIP_MS)
+  if (!existsSync(join(VENV, `lib/python${PYTHON_VERSION}`))) {
+    await run(pythonOf(PYTHON_VERSION), ['-m', 'venv', '--clear', VENV], PIP_MS)
+  }
   // Most of what pip would compile is never imported.
   const pip = ['-m', 'pip', 'install', '--disable-pip-version-check', '--no-deps', '--no-compile']
   await run(python, [...pip, ...LISTS.flatMap((path) => ['-r', path])], PIP_MS)
@@ -107,20 +107,17 @@ function linkMpich() {
   symlinkSync(`/usr/lib/${triplet}/libmpich.so.12`, join(folder, 'libmpi.so.12'))
 }
 
-const pythons = () => step('other Python versions', async () => {
+const pythons = () => step('Python versions', async () => {
   for (const version of missingPythons()) await installPython(version, run)
 })
 
 async function provide(packages) {
-  // Only a Python without venv has to wait for apt.
-  const system = packages.length ? apt(packages) : Promise.resolve()
-  if (packages.includes('python3-venv') || packages.includes('python3')) await system
-  await Promise.all([system, pythonParts(), pythons()])
+  await Promise.all([packages.length > 0 && apt(packages), pythons().then(pythonParts)])
   await Promise.all([stubs(), wheels()])
   linkMpich()
   relocate(join(VENV, 'bin'))
   const torch = readFileSync(LISTS[0], 'utf8').match(/^torch==.*$/m)[0]
-  await horovod(join(CACHE, 'wheels', keyOf([join(here, 'horovod.sh')], torch)))
+  await horovod(join(CACHE, 'wheels', keyOf([join(here, 'horovod.sh')], `${torch} ${PYTHON_VERSION}`)))
   relocate(join(VENV, 'bin'))
   writeFileSync(stamp(), `${new Date().toISOString()}\n`)
 }

@@ -2,21 +2,22 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { CACHE } from './stamps.js'
+import { CACHE, PYTHON_VERSION } from './stamps.js'
 import { currentTier } from './tiers.js'
 
 /** The oldest and the newest version, and in the full tier those between them. */
 export const SUPPORTED =
-  currentTier() === 'full' ? ['3.8', '3.9', '3.10', '3.11', '3.12', '3.13', '3.14'] : ['3.8', '3.14']
+  currentTier() === 'full' ? ['3.11', '3.12', '3.13', '3.14', '3.15'] : ['3.11', '3.15']
 /** A job may start these too, and rankzero must leave them alone. */
-export const UNSUPPORTED = ['2.7', '3.6']
+export const UNSUPPORTED = ['2.7', '3.10']
 
 const INSTALL_MS = 600_000
 
 /** @param {string} version */
 export const pythonOf = (version) => join(CACHE, 'pythons', version, 'bin/python')
 
-export const missingPythons = () => [...SUPPORTED, ...UNSUPPORTED].filter((one) => !existsSync(pythonOf(one)))
+export const missingPythons = () =>
+  [...new Set([PYTHON_VERSION, ...SUPPORTED, ...UNSUPPORTED])].filter((one) => !existsSync(pythonOf(one)))
 
 function fromPyenv(version) {
   const { status, stdout } = spawnSync('pyenv', ['root'], { encoding: 'utf8' })

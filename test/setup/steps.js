@@ -9,7 +9,7 @@ import { dirname } from 'node:path'
 
 const LOG_LINES_SHOWN = 30
 
-export const ask = (code) => spawnSync('python3', ['-c', code], { encoding: 'utf8' }).stdout?.trim() ?? ''
+const ask = (code) => spawnSync('python3', ['-c', code], { encoding: 'utf8' }).stdout?.trim() ?? ''
 
 /** What these files ask for, for this Python: another version of anything is another key. */
 export function keyOf(paths, more = '') {

@@ -23,7 +23,7 @@ const SEAMS = {
 }
 
 /** Found from where the bundle is; to read them takes longer than to read lib/. */
-const PACKAGES = /^(@aws-sdk\/.*|@smithy\/.*|better-sqlite3|msgpackr|undici|yazl|zeromq)$/
+const PACKAGES = /^(@aws-sdk\/.*|@smithy\/.*|msgpackr|undici|yazl|zeromq)$/
 
 /**
  * Waiting, and looking while one waits, would be most of what is simulated: these numbers (ms) are smaller

@@ -2,7 +2,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 import { pointsOf } from '../../lib/backend/core-series.ts'
 import { historyOf } from '../../lib/query/history.ts'
@@ -61,7 +61,7 @@ const rounded = (number: unknown): number => Number(Number(number).toFixed(9)) +
 
 test('rows, best values, Parquet, charts and backends agree with NumPy', async () => {
   const seed = newSeed()
-  const steps = fc.sample(aStep, { seed, numRuns: STEPS, unbiased: true })
+  const steps = await fc.sample(aStep, { seed, numRuns: STEPS, unbiased: true })
   const input = JSON.stringify(steps, (_, one: unknown) => (typeof one === 'number' ? String(one) : one))
   const expected = JSON.parse(python(NUMPY, input, VENV_PYTHON)) as Record<string, string[]>
 

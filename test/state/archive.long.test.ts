@@ -1,11 +1,11 @@
 /** Archived launches, over random runs. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { runsWithCuts } from '../derived/random-run.ts'
 import { rounds } from '../setup/tier.ts'
 import { EAGER, NEVER, replayed, shown } from './archive-kit.ts'
 
-test('archives change nothing in a status but the lists, which are whole on request', () => {
+test('archives change nothing in a status but the lists, which are whole on request', async () => {
   let archives = 0
   const law = fc.property(runsWithCuts, ({ entries, cuts }) => {
     const [plain, state] = [shown(replayed(entries, NEVER)), replayed(entries, EAGER, cuts)]
@@ -20,6 +20,6 @@ test('archives change nothing in a status but the lists, which are whole on requ
     state.archives.dissolve()
     expect(shown(state)).toEqual(plain)
   })
-  fc.assert(law, { numRuns: rounds(150) })
+  await fc.assert(law, { numRuns: rounds(150) })
   expect(archives).toBeGreaterThan(0)
 })

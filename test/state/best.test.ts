@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { rows } from '../../lib/query/tables/export-rows.ts'
 import { Kind } from '../../lib/record/index.ts'
@@ -20,9 +20,9 @@ function bestOf(desk: Desk): Record<string, unknown> {
 describe('the best row of a metric', () => {
   const value = fc.oneof(fc.integer({ min: -9, max: 9 }), fc.constantFrom(NaN, Infinity, -Infinity, -0))
 
-  test('is that of the export: over ranks, as the metric is shown, the first of equal ones', () => {
+  test('is that of the export: over ranks, as the metric is shown, the first of equal ones', async () => {
     const calls = fc.array(fc.array(value, { minLength: 3, maxLength: 3 }), { minLength: 1, maxLength: 12 })
-    fc.assert(fc.property(calls, fc.constantFrom('min', 'max'), fc.constantFrom('mean', 'sum', 'last'),
+    await fc.assert(fc.property(calls, fc.constantFrom('min', 'max'), fc.constantFrom('mean', 'sum', 'last'),
       (steps, best, reduce) => {
         const desk = new Desk()
         const define = { metric: 'a*', reduce, best }

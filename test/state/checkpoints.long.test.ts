@@ -1,5 +1,5 @@
 /** Rewinds to a state and to a bare step. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { histogramsOf } from '../../lib/query/counts.ts'
 import { gapsOf } from '../../lib/query/status/gaps.ts'
@@ -61,10 +61,10 @@ describe('a job with checkpoints, several axes and changing world sizes', () => 
     })
   }
 
-  test('has what the ranks had logged at the checkpoint, in any order of arrival', () => {
+  test('has what the ranks had logged at the checkpoint, in any order of arrival', async () => {
     const jobs = fc.array(launch, { minLength: 1, maxLength: 4 })
-    fc.assert(
-      fc.property(jobs, fc.boolean(), fc.infiniteStream(fc.nat(255)), (launches, isInTurn, random) => {
+    await fc.assert(
+      fc.property(jobs, fc.boolean(), fc.iterator(fc.nat(255)), (launches, isInTurn, random) => {
         const choose = (n: number): number => (random.next().value as number) % n
         const all = play(launches)
         // No entry is stored before its records were logged.
@@ -88,9 +88,9 @@ describe('a job with checkpoints, several axes and changing world sizes', () => 
     )
   })
 
-  test('a bare step gives the same, without a state', () => {
+  test('a bare step gives the same, without a state', async () => {
     const step = fc.integer({ min: 12, max: 59 })
-    fc.assert(
+    await fc.assert(
       fc.property(
         step,
         fc.integer({ min: 1, max: 3 }),

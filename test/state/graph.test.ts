@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { decodeGraph, encodeGraph } from '../../lib/state/snapshot/graph.ts'
 import { graphDifference } from './snapshot-law.ts'
@@ -10,9 +10,9 @@ class Known {
 const SCHEMA = { prototypes: [Known.prototype], anchors: [] }
 const copyOf = (value: unknown): unknown => decodeGraph(encodeGraph(value, SCHEMA), SCHEMA)
 
-test('keeps any plain value', () => {
+test('keeps any plain value', async () => {
   const values = fc.anything({ withMap: true, withSet: true, withNullPrototype: true, maxDepth: 3 })
-  fc.assert(fc.property(values, (value) => graphDifference(value, copyOf(value)) === null))
+  await fc.assert(fc.property(values, (value) => graphDifference(value, copyOf(value)) === null))
 })
 
 test('keeps special numbers, typed arrays, classes, cycles and identity', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { admit } from '../../lib/aggregator/core-admit.ts'
 import { points, rows } from '../../lib/query/tables/export-rows.ts'
@@ -62,9 +62,9 @@ const chooser = (bytes: readonly number[]): ((n: number) => number) => {
 }
 
 describe('merging', () => {
-  test('does not depend on the order of arrival, nor on how records were batched', () => {
+  test('does not depend on the order of arrival, nor on how records were batched', async () => {
     const choices = fc.array(fc.nat(255), { maxLength: 60 })
-    fc.assert(fc.property(job, choices, choices, (lives, one, other) => {
+    await fc.assert(fc.property(job, choices, choices, (lives, one, other) => {
       const senders = sendersOf(lives)
       const first = deliver(senders, chooser(one))
       const second = deliver(senders, chooser(other))
@@ -77,8 +77,8 @@ describe('merging', () => {
     }), { numRuns: rounds(150) })
   })
 
-  test('gives the same rows live and on replay', () => {
-    fc.assert(fc.property(job, fc.array(fc.nat(255), { maxLength: 60 }), (lives, choices) => {
+  test('gives the same rows live and on replay', async () => {
+    await fc.assert(fc.property(job, fc.array(fc.nat(255), { maxLength: 60 }), (lives, choices) => {
       const desk = deliver(sendersOf(lives), chooser(choices))
       const replayed = newState()
       for (const entry of desk.ledger.entries()) replayed.apply(entry)
@@ -93,8 +93,8 @@ describe('merging', () => {
     }), { numRuns: rounds(150) })
   })
 
-  test('sees an export in little memory as it sees one in much', () => {
-    fc.assert(fc.property(job, fc.integer({ min: 1, max: 40_000 }), (lives, bytesMax) => {
+  test('sees an export in little memory as it sees one in much', async () => {
+    await fc.assert(fc.property(job, fc.integer({ min: 1, max: 40_000 }), (lives, bytesMax) => {
       const { ledger } = deliver(sendersOf(lives), chooser([7, 3, 1]))
       expect([...rows(ledger, { bytesMax })]).toEqual([...rows(ledger)])
       expect([...points(ledger, { bytesMax })]).toEqual([...points(ledger)])
@@ -103,10 +103,10 @@ describe('merging', () => {
 })
 
 describe('admission', () => {
-  test('takes every seq exactly once, whatever is repeated or lost on the way', () => {
+  test('takes every seq exactly once, whatever is repeated or lost on the way', async () => {
     const range = fc.tuple(fc.integer({ min: 1, max: 30 }), fc.nat(6))
       .map(([first, more]) => [first, first + more] as const)
-    fc.assert(fc.property(fc.array(range, { maxLength: 80 }), (ranges) => {
+    await fc.assert(fc.property(fc.array(range, { maxLength: 80 }), (ranges) => {
       let acked = 0
       const taken: number[] = []
       for (const [first, last] of ranges) {
@@ -125,8 +125,8 @@ describe('admission', () => {
     }))
   })
 
-  test('is idempotent: a ledger entry applied twice counts as a duplicate and changes no row', () => {
-    fc.assert(fc.property(job, (lives) => {
+  test('is idempotent: a ledger entry applied twice counts as a duplicate and changes no row', async () => {
+    await fc.assert(fc.property(job, (lives) => {
       const senders = sendersOf(lives)
       const desk = deliver(senders, chooser([1, 0, 4, 2]))
       const before = [...rows(desk.ledger)]

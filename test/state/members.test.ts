@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { HEIR_AFTER_MS, RANK_OVERLAP_MS } from '../../lib/state/limits.ts'
 import { points, rows } from '../../lib/query/tables/export-rows.ts'
@@ -284,8 +284,8 @@ describe('clocks of two nodes', () => {
     .chain((blur) => fc.record({ offset: fc.constant(offset), blur: fc.constant(blur), error: near(blur) })))
   const ms = fc.oneof(fc.constant(0), fc.integer({ min: 0, max: 12_000 }))
 
-  test('however blurred make no rival of a life that began when the other was over', () => {
-    fc.assert(fc.property(node, node, ms, ms, ms, fc.boolean(), fc.boolean(),
+  test('however blurred make no rival of a life that began when the other was over', async () => {
+    await fc.assert(fc.property(node, node, ms, ms, ms, fc.boolean(), fc.boolean(),
       (here, there, lived, pause, after, isLate, isEnded) => {
         const desk = new Desk()
         const T = 1_700_000_000_000
@@ -312,8 +312,8 @@ describe('clocks of two nodes', () => {
       }), { numRuns: rounds(500) })
   })
 
-  test('that are blurred hide no rival for long', () => {
-    fc.assert(fc.property(node, node, (here, there) => {
+  test('that are blurred hide no rival for long', async () => {
+    await fc.assert(fc.property(node, node, (here, there) => {
       const desk = new Desk()
       const T = 1_700_000_000_000
       const until = T + 2 * (here.blur + there.blur) + RANK_OVERLAP_MS + 2

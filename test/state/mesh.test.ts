@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { audit, points, rows } from '../../lib/query/tables/export-rows.ts'
 import { readRows } from '../../lib/query/streams/row-reader.ts'
@@ -235,7 +235,7 @@ const jobs = fc.tuple(size, fc.integer({ min: 1, max: 3 }), size).chain(([pp, dp
   })
 })
 
-test('status, best, the row stream and export agree with each other and with an oracle', () => {
+test('status, best, the row stream and export agree with each other and with an oracle', async () => {
   const property = fc.property(jobs, ({ events, ...job }) => {
     const desk = newDesk()
     const senders = launch(desk, job.mesh, (rank) => ({ meshIndex: job.positions[rank]! }))
@@ -290,5 +290,5 @@ test('status, best, the row stream and export agree with each other and with an 
     }
     expect(audit(desk.ledger)).toMatchObject({ balanced: true, complete: true })
   })
-  fc.assert(property, { numRuns: rounds(200) })
+  await fc.assert(property, { numRuns: rounds(200) })
 })

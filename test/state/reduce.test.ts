@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { newSample, quantiles, reduce, viewOf, type Stats } from '../../lib/state/rows/reduce.ts'
 import { statistics, type EventLog } from './oracle.ts'
@@ -24,7 +24,7 @@ const close = (got: number, want: number, scale: number): void =>
   expect(Math.abs(got - want)).toBeLessThanOrEqual(1e-12 * scale)
 
 describe('the statistics of a row', () => {
-  test('agree with an independent computation', () => {
+  test('agree with an independent computation', async () => {
     // Below 1e-100 the naive squares underflow, not ours: see 'do not overflow'.
     const value = fc.oneof(
       fc.double({ min: -1e6, max: 1e6, noNaN: true }).map((x) => (Math.abs(x) < 1e-100 ? 0 : x)),
@@ -32,7 +32,7 @@ describe('the statistics of a row', () => {
     )
     const weights = fc.oneof(fc.constantFrom(NaN, 0, -1, Infinity), fc.integer({ min: 1, max: 64 }))
     const entry = fc.tuple(value, weights)
-    fc.assert(fc.property(fc.array(entry, { minLength: 1, maxLength: 40 }), (entries) => {
+    await fc.assert(fc.property(fc.array(entry, { minLength: 1, maxLength: 40 }), (entries) => {
       const got = figures(entries.map(([v]) => v), entries.map(([, w]) => w))
       const told = entries.map(([v, weight], rank): EventLog => ({
         metric: 'm', step: 0, seq: 1, time: 0, value: v, weight,

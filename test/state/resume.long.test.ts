@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test, vi } from 'vitest'
 import { VALUE_BYTES } from '../../lib/query/core-records.ts'
 import { histogramsOf } from '../../lib/query/counts.ts'
@@ -335,9 +335,9 @@ describe('a job with restarts and rollbacks', () => {
     return { trainers, table: [...table.values()].sort((a, b) => a[1] - b[1]) }
   }
 
-  test('has the rows, last and best value of a single process, in any order of arrival', () => {
-    fc.assert(
-      fc.property(job, fc.infiniteStream(fc.nat(255)), (launches, random) => {
+  test('has the rows, last and best value of a single process, in any order of arrival', async () => {
+    await fc.assert(
+      fc.property(job, fc.iterator(fc.nat(255)), (launches, random) => {
         const choose = (n: number): number => (random.next().value as number) % n
         const { trainers, table } = play(launches)
         const desk = newDesk()

@@ -1,6 +1,6 @@
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { StreamRow } from '../../lib/backend/index.ts'
 import type { Ledger } from '../../lib/ledger/index.ts'
@@ -74,8 +74,8 @@ const known = ({ expected: _, ...row }: Row): Omit<Row, 'expected'> => row
 const keyOf = ({ metric, step }: Row): string => `${metric} ${step}`
 
 describe('the row stream', () => {
-  test('ends with the rows of an export, numbered without gap', () => {
-    fc.assert(fc.property(history, (events) => {
+  test('ends with the rows of an export, numbered without gap', async () => {
+    await fc.assert(fc.property(history, (events) => {
       const { ledger } = play(events).drain()
       const stream = streamOf(ledger)
       expect(stream.map(({ n }) => n)).toEqual(stream.map((_, i) => i + 1))
@@ -89,8 +89,8 @@ describe('the row stream', () => {
     }), { numRuns: rounds(80) })
   })
 
-  test('is the same at every reading, from any number, and grows only at its end', () => {
-    fc.assert(fc.property(history, fc.nat(60), fc.nat(200), (events, from, cut) => {
+  test('is the same at every reading, from any number, and grows only at its end', async () => {
+    await fc.assert(fc.property(history, fc.nat(60), fc.nat(200), (events, from, cut) => {
       const { ledger } = play(events).drain()
       const stream = streamOf(ledger)
       expect(streamOf(ledger, from + 1)).toEqual(stream.slice(from))
@@ -112,8 +112,9 @@ describe('the row stream', () => {
     }), { numRuns: rounds(40) })
   })
 
-  test('tells who asks of rows that changed after they had closed, before any note sends them off', () => {
-    fc.assert(fc.property(history, (events) => {
+  test('tells who asks of rows that changed after they had closed, before any note sends them off',
+    async () => {
+    await fc.assert(fc.property(history, (events) => {
       const { ledger } = play(events)
       const last = new Map<string, unknown>()
       for (const read of readRows(ledger, 0, false, () => true)) {
@@ -125,8 +126,8 @@ describe('the row stream', () => {
     }), { numRuns: rounds(80) })
   })
 
-  test('holds every delivered point in exactly one row', () => {
-    fc.assert(fc.property(history, (events) => {
+  test('holds every delivered point in exactly one row', async () => {
+    await fc.assert(fc.property(history, (events) => {
       const desk = play(events).drain()
       const points = new Map<number, number>()
       for (const { of } of streamOf(desk.ledger)) {
@@ -205,8 +206,8 @@ describe('the books of a backend', () => {
     return desk
   }
 
-  test('balance at any time, per instance, and say what the notes say', () => {
-    fc.assert(fc.property(history, fates, fc.boolean(), (events, plan, drained) => {
+  test('balance at any time, per instance, and say what the notes say', async () => {
+    await fc.assert(fc.property(history, fates, fc.boolean(), (events, plan, drained) => {
       const desk = withJsonl(play(events))
       if (drained) desk.drain()
       send(desk, plan as Fate[])

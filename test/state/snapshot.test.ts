@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Kind } from '../../lib/record/index.ts'
 import { State } from '../../lib/state/index.ts'
@@ -46,9 +46,9 @@ function eventfulRun(): Desk {
 }
 
 describe('a snapshot plus its tail equals a replay', () => {
-  test('with late points, rewinds, roles, restarts and NaN', () => {
+  test('with late points, rewinds, roles, restarts and NaN', async () => {
     const law = fc.property(runsWithCuts, ({ entries, cuts }) => void checkSnapshots(entries, cuts))
-    fc.assert(law, { numRuns: Number(process.env['RANKZERO_TEST_ROUNDS'] ?? rounds(12)) })
+    await fc.assert(law, { numRuns: Number(process.env['RANKZERO_TEST_ROUNDS'] ?? rounds(12)) })
   })
 
   test.each([false, true])('with crashes, rivals and little memory (legacy: %s)', (legacy) => {

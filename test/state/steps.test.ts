@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { StepSet, type Run } from '../../lib/state/steps.ts'
 
@@ -12,9 +12,9 @@ const setOf = (steps: readonly number[]): StepSet => {
 }
 
 describe('a set of steps', () => {
-  test('holds exactly what was added, in any order', () => {
+  test('holds exactly what was added, in any order', async () => {
     const steps = fc.array(fc.oneof(fc.nat(60), fc.nat(5000), fc.maxSafeNat()), { maxLength: 300 })
-    fc.assert(fc.property(steps, steps, (added, asked) => {
+    await fc.assert(fc.property(steps, steps, (added, asked) => {
       const set = setOf(added)
       const naive = new Set(added)
       for (const step of [...asked, ...added]) expect(set.has(step)).toBe(naive.has(step))

@@ -1,7 +1,7 @@
 import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { curveKeyPair } from 'zeromq'
 import {
@@ -38,10 +38,11 @@ describe('z85', () => {
 })
 
 describe('keys', () => {
-  it('are curve25519 pairs, as zeromq makes them, the same for the same secret and never for another', () => {
+  it('are curve25519 pairs, as zeromq makes them, the same for the same secret and never for another',
+    async () => {
     expect(KEYS.server.publicKey).toHaveLength(curveKeyPair().publicKey.length)
     expect(keysOf(Buffer.alloc(32, 1))).toEqual(KEYS)
-    fc.assert(fc.property(fc.uint8Array({ minLength: 32, maxLength: 32 }), (secret) => {
+    await fc.assert(fc.property(fc.uint8Array({ minLength: 32, maxLength: 32 }), (secret) => {
       const { server, client } = keysOf(secret)
       const all = [server, client].flatMap((pair) => [pair.publicKey, pair.secretKey])
       expect(new Set(all).size).toBe(4)
@@ -124,8 +125,9 @@ describe('with a secret', () => {
 })
 
 describe('the count of the denied', () => {
-  it('is arrivals without a handshake, whatever the order of events', () => {
-    fc.assert(fc.property(fc.array(fc.constantFrom('in', 'error', 'mute'), { maxLength: 40 }), (visits) => {
+  it('is arrivals without a handshake, whatever the order of events', async () => {
+    await fc.assert(fc.property(
+      fc.array(fc.constantFrom('in', 'error', 'mute'), { maxLength: 40 }), (visits) => {
       const door = new Door(100)
       let now = 0
       for (const visit of visits) {

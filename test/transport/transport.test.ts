@@ -88,7 +88,7 @@ test('a router takes an answer for each of 16,384 ranks at once', async () => {
   }
 })
 
-/** Child processes run what `npm test` has built: Node 20 knows no TypeScript. */
+/** Child processes run what `npm test` has built, as users do. */
 const BUILT = JSON.stringify(join(import.meta.dirname, '../../dist/transport/index.js'))
 
 const ECHO = `

@@ -1,7 +1,7 @@
 /** What the server says of artifacts, over a real registry: storage through gc, damage, large lineages. */
 import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it, vi } from 'vitest'
 import { storageBy } from '../../lib/artifact/retention/core-storage.ts'
 import { storeOf } from '../../lib/artifact/index.ts'
@@ -71,10 +71,10 @@ it('says what is damaged, and shows the rest', async () => {
     .toEqual({ problem: expect.stringContaining('cannot read the registry') })
 })
 
-it('has running totals that count shared contents once, and for no group as its own', () => {
+it('has running totals that count shared contents once, and for no group as its own', async () => {
   const word = fc.constantFrom('a', 'b', 'c')
   const version = fc.record({ name: word, run: word, type: word, sizes: fc.array(fc.nat(20)) })
-  fc.assert(fc.property(fc.array(version), (versions) => {
+  await fc.assert(fc.property(fc.array(version), (versions) => {
     const usage = new Usage()
     for (const one of versions) {
       usage.addVersion(one)
@@ -118,9 +118,9 @@ it('cuts a long chain of versions, and says so', () => {
   expect([nodes.length, isCut]).toEqual([9, true])
 })
 
-it('lays out any lineage, also with cycles, so that no node covers another', () => {
+it('lays out any lineage, also with cycles, so that no node covers another', async () => {
   const version = fc.tuple(fc.constantFrom('a', 'b', 'c'), fc.array(fc.nat(12), { maxLength: 3 }))
-  fc.assert(fc.property(fc.array(version, { minLength: 1 }), (versions) => {
+  await fc.assert(fc.property(fc.array(version, { minLength: 1 }), (versions) => {
     const catalog = catalogOf(versions)
     const { corners, width, height } = layoutOf(new Lineages(catalog, []).graphOf(catalog.versions[0]!))
     for (const { x, y } of corners) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it, test } from 'vitest'
 import { ALL_STEPS } from '../../lib/query/core-ranges.ts'
 import { bucketsOf, Chart } from '../../lib/ui/model/core-chart.ts'
@@ -23,9 +23,9 @@ function grow(chart: Chart, from: number, to: number, valueAt: (step: number) =>
 }
 
 describe('a chart', () => {
-  it('averages no spike away, at any zoom, and knows whose it is', () => {
+  it('averages no spike away, at any zoom, and knows whose it is', async () => {
     const sizes = [fc.integer({ min: 1, max: 5000 }), fc.nat(), fc.integer({ min: 4, max: 900 })] as const
-    fc.assert(fc.property(...sizes, (length, place, most) => {
+    await fc.assert(fc.property(...sizes, (length, place, most) => {
       const spike = place % length
       const served = grow(new Chart(1024), 0, length, () => 1, spike).cut(ALL_STEPS, 1024)
       const { columns } = cutOf({ ...served, length: served.columns.step.length }, 0, Infinity, most)
@@ -94,10 +94,10 @@ describe('a map of ranks', () => {
   })
 })
 
-test('a link says all that is seen', () => {
+test('a link says all that is seen', async () => {
   const text = fc.string({ minLength: 1 })
   const step = fc.option(fc.nat(), { nil: null })
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.record({
         runs: fc.uniqueArray(text),

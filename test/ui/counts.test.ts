@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, describe, expect, it } from 'vitest'
 import { openLedger } from '../../lib/ledger/index.ts'
 import { BINS_SHOWN_MAX, CLASSES_SHOWN_MAX, COUNTS_STEPS_MAX } from '../../lib/ui/limits.ts'
@@ -28,9 +28,9 @@ afterAll(() => {
 })
 
 describe('what is shown', () => {
-  it('is the same steps whenever somebody looked, the newest of them', () => {
+  it('is the same steps whenever somebody looked, the newest of them', async () => {
     const steps = fc.uniqueArray(fc.nat(5000), { minLength: 1, maxLength: 300 })
-    fc.assert(
+    await fc.assert(
       fc.property(steps, fc.integer({ min: 2, max: 40 }), fc.nat(20), (all, most, often) => {
         const ascending = all.sort((a, b) => a - b)
         const kept = new KeptSteps(most)
@@ -47,9 +47,9 @@ describe('what is shown', () => {
     )
   })
 
-  it('of a histogram has all its values, in bins that fit', () => {
+  it('of a histogram has all its values, in bins that fit', async () => {
     const values = fc.array(fc.double({ noNaN: true, noDefaultInfinity: true, min: -1e9, max: 1e9 }))
-    fc.assert(
+    await fc.assert(
       fc.property(values, (all) => {
         const shown = shownHistogram({ step: 0, ranks: 1, ...histogramOf(all) })
         expect(shown.counts.length).toBeLessThanOrEqual(BINS_SHOWN_MAX)

@@ -1,5 +1,5 @@
 /** Grouping and the statistics of groups, against direct computation. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   BY_ALL_BUT_SEED,
@@ -54,7 +54,7 @@ describe('groupRuns', () => {
     expect(sizes(runs.slice(0, 2), BY_ALL_BUT_SEED)).toEqual([['All runs', 2]])
   })
 
-  it('keeps a chosen grouping when any run is added', () => {
+  it('keeps a chosen grouping when any run is added', async () => {
     const small = fc.nat(2)
     const run = fc
       .record(
@@ -63,7 +63,7 @@ describe('groupRuns', () => {
       )
       .map((params) => runOf(params))
     const choice = fc.constantFrom(BY_ALL_BUT_SEED, 'param:lr', keyOfParams(['model', 'size']))
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(run, { minLength: 1 }),
         run,
@@ -101,8 +101,8 @@ describe('groupRuns', () => {
     ])
   })
 
-  it('encodes any names in a key, and ignores malformed keys', () => {
-    fc.assert(
+  it('encodes any names in a key, and ignores malformed keys', async () => {
+    await fc.assert(
       fc.property(fc.uniqueArray(fc.string()), (names) => {
         expect(paramsOfKey(keyOfParams(names))).toEqual(names)
       }),
@@ -112,8 +112,8 @@ describe('groupRuns', () => {
 })
 
 describe('meanAndStd', () => {
-  it('gives the sample standard deviation of the finite values', () => {
-    fc.assert(
+  it('gives the sample standard deviation of the finite values', async () => {
+    await fc.assert(
       fc.property(fc.array(value, { minLength: 2 }), (values) => {
         const { mean, std, count } = meanAndStd([NaN, ...values, null, Infinity, 'NaN'])
         const pairs = values.flatMap((a) => values.map((b) => (a - b) ** 2 / 2))
@@ -143,12 +143,12 @@ describe('groupCurve', () => {
     expect([curve.std[0], curve.low[0], curve.high[1]]).toEqual([NaN, 0, 2])
   })
 
-  it('equals a direct computation for runs with any steps and NaN', () => {
+  it('equals a direct computation for runs with any steps and NaN', async () => {
     const points = fc.uniqueArray(
       fc.tuple(fc.nat(30), fc.oneof(value, value, fc.constantFrom(NaN, Infinity))),
       { selector: ([x]) => x },
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(points, { maxLength: 5 }), (unsorted) => {
         const runs = unsorted.map((run) => run.toSorted(([a], [b]) => a - b))
         const curve = groupCurve(
@@ -176,7 +176,7 @@ describe('groupCurve', () => {
     )
   })
 
-  it('averages the same steps of runs with different bucket widths', () => {
+  it('averages the same steps of runs with different bucket widths', async () => {
     const run = fc.record({
       rows: fc.array(value, { minLength: 1, maxLength: 50 }),
       width: fc.constantFrom(1, 2, 4, 16),
@@ -185,7 +185,7 @@ describe('groupCurve', () => {
       Array.from({ length: Math.ceil(rows.length / width) }, (_, at) =>
         rows.slice(at * width, (at + 1) * width),
       )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(run, { minLength: 1, maxLength: 4 }), (runs) => {
         const curve = groupCurve(
           runs.map(({ rows, width }) => {

@@ -1,15 +1,15 @@
 /** The console of the page: any part of any line is found, with its place, also while more lines come. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ConsoleLines } from '../../lib/ui/model/core-lines.ts'
 
 const RANKS = ['0', '1', '0-3', '2,5-7']
 const among: Record<string, number[]> = { 0: [0], 1: [1], '0-3': [0, 1, 2, 3], '2,5-7': [2, 5, 6, 7] }
 
-test('a search finds what a look at each line finds', () => {
+test('a search finds what a look at each line finds', async () => {
   const word = fc.constantFrom('loss', 'LOSS', '0.5', 'a.c', 'abc', '', '\\', '(', 'ß', 'step')
   const line = fc.record({ words: fc.array(word, { maxLength: 4 }), ranks: fc.constantFrom(...RANKS) })
-  fc.assert(fc.property(
+  await fc.assert(fc.property(
     fc.array(line, { minLength: 1, maxLength: 60 }), fc.integer({ min: 1, max: 200 }), word,
     fc.option(fc.nat(7), { nil: null }), (some, times, text, rank) => {
       const lines = new ConsoleLines()

@@ -1,5 +1,5 @@
 /** The pure parts of charts with several metrics: search, heatmap, outliers, marks and options. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { globToRegExp } from '../../lib/record/index.ts'
 import { SEARCH_CHARS_MAX, SEARCH_WORDS_MAX } from '../../lib/ui/limits.ts'
@@ -46,9 +46,9 @@ describe('the metric search', () => {
     expect(NAMES.filter(parseSearch(search).matches)).toEqual(expected)
   })
 
-  it('matches globs as the command line does', () => {
+  it('matches globs as the command line does', async () => {
     const text = (...units: string[]) => fc.string({ unit: fc.constantFrom(...units), maxLength: 7 })
-    fc.assert(
+    await fc.assert(
       fc.property(text('a', 'b', '*'), text('a', 'b'), (glob, name) => {
         expect(globMatcher(glob)(name)).toBe(globToRegExp(glob).test(name))
       }),

@@ -1,5 +1,5 @@
 /** Who is slow and since when, what a run was doing at a time, and what is best: from numbers alone. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it, test } from 'vitest'
 import { StepClock } from '../../lib/ui/model/core-clock.ts'
 import { inSight, mostCommonFirst } from '../../lib/ui/model/core-list.ts'
@@ -19,8 +19,9 @@ function mapOf(ratio: number, from: number, steps = 1000): RankMap {
 }
 
 describe('a slow rank', () => {
-  it('is found with the step since when, within a column of the map', () => {
-    fc.assert(fc.property(fc.integer({ min: 100, max: 850 }), fc.double({ min: 1.4, max: 5, noNaN: true }),
+  it('is found with the step since when, within a column of the map', async () => {
+    await fc.assert(fc.property(
+      fc.integer({ min: 100, max: 850 }), fc.double({ min: 1.4, max: 5, noNaN: true }),
       (from, ratio) => {
         const map = mapOf(ratio, from)
         expect(Math.abs(slowSince(map, 5)! - from)).toBeLessThanOrEqual(map.width)

@@ -1,5 +1,5 @@
 /** From rows to the numbers that a chart prints, through the wire format and a saved page. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { ALL_STEPS } from '../../lib/query/core-ranges.ts'
 import { bucketsOf, Chart } from '../../lib/ui/model/core-chart.ts'
@@ -29,13 +29,13 @@ const encoded = (sent: Sent, fields: readonly Field[]): ArrayBuffer =>
 const received = (sent: Sent, fields: readonly Field[]): Sent =>
   decodeSeries(encoded(sent, fields)).series[0]!
 
-it('prints exact rows or true summaries, served or saved', () => {
+it('prints exact rows or true summaries, served or saved', async () => {
   const value = fc.oneof(
     { weight: 4, arbitrary: fc.integer({ min: -1e6, max: 1e6 }).map((one) => one / 7) },
     { weight: 1, arbitrary: fc.constantFrom(NaN, Infinity, -Infinity) },
   )
   const inputs = [fc.array(value, { minLength: 1, maxLength: 60, size: 'max' }), fc.nat(60)] as const
-  fc.assert(
+  await fc.assert(
     fc.property(...inputs, (values, more) => {
       const saved = cutOf(received(served(values, 32), FIELDS), 0, Infinity, 2 + more)
       for (const { columns } of [received(served(values, 2 + more), LINE), saved]) {

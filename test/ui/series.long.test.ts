@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import type { EntryDraft, Ledger } from '../../lib/ledger/index.ts'
 import { objectsOf } from '../../lib/query/tables/core-table.ts'
@@ -159,7 +159,7 @@ describe.each([
   it('serves the exported values at each point of a random run', async () => {
     const names = ['loss', 'acc', 'eval/loss', 'loss/role/actor']
     await fc.assert(
-      fc.asyncProperty(runsWithCuts, async ({ entries, cuts }) => {
+      fc.property(runsWithCuts, async ({ entries, cuts }) => {
         const served = new Served()
         for (const cut of [...cuts, entries.length]) {
           served.growTo(entries.slice(0, cut))

@@ -1,5 +1,5 @@
 /** What smoothing draws, from the buckets of seeded runs to the lines of a chart. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
 import type { Sent } from '../../lib/ui/model/core-frame.ts'
 import { cutOf, newColumns } from '../../lib/ui/model/core-series.ts'
@@ -14,7 +14,10 @@ vi.unstubAllGlobals()
 
 const ROWS = 600
 const SEED = 7
-const NOISE = fc.sample(fc.noBias(fc.integer({ min: -1000, max: 1000 })), { seed: SEED, numRuns: 2 * ROWS })
+const NOISE = await fc.sample(fc.noBias(fc.integer({ min: -1000, max: 1000 })), {
+  seed: SEED,
+  numRuns: 2 * ROWS,
+})
 const noise = (step: number): number => NOISE[step]! / 1000
 
 interface Axis {
@@ -81,25 +84,25 @@ const byStep = ({ firstSteps, ys }: LineData): Map<number, number> =>
 
 describe.each(Object.entries(AXES))('on a %s axis', (_, axis) => {
   const settings = [fc.integer({ min: 300, max: ROWS - 1 }), fc.constantFrom(0.3, 0.6, 0.9, 0.99)] as const
-  const atEachZoom = (
+  const atEachZoom = async (
     check: (zoom: readonly [number, number], step: number, factor: number) => void,
-  ): void => {
+  ): Promise<void> => {
     for (const zoom of ZOOMS) {
       const property = fc.property(...settings, (step, factor) => check(zoom, step, factor))
-      fc.assert(property, { seed: SEED + zoom[1], numRuns: 2 })
+      await fc.assert(property, { seed: SEED + zoom[1], numRuns: 2 })
     }
   }
 
-  it('a run and its prefix agree on the points that they share', () => {
-    atEachZoom((zoom, length, factor) => {
+  it('a run and its prefix agree on the points that they share', async () => {
+    await atEachZoom((zoom, length, factor) => {
       const [whole, prefix] = chartOf([LOSS, LOSS.slice(0, length)], axis, zoom, factor).map(byStep)
       expect(prefix!.size).toBeGreaterThan(9)
       expect([...prefix!].filter(([step, y]) => !(Math.abs(y - whole!.get(step)!) < 1e-9))).toEqual([])
     })
   })
 
-  it('a run or a group that is always higher stays higher', () => {
-    atEachZoom((zoom, shift, factor) => {
+  it('a run or a group that is always higher stays higher', async () => {
+    await atEachZoom((zoom, shift, factor) => {
       const higher = LOSS.map((value, step) => value + 1e-6 + Math.max(0, noise(step + shift)) ** 8)
       const runs = [LOSS, higher, rowsOf(noise)]
       for (const groups of [undefined, [0, 1].map((run) => [run, 2])]) {

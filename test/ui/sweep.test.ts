@@ -1,5 +1,5 @@
 /** Hyperparameter importance and the axes of the Sweep page. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { importanceOf } from '../../lib/ui/model/core-importance.ts'
 import { linkOf, USUAL, viewOf } from '../../lib/ui/model/core-link.ts'
@@ -13,9 +13,9 @@ const squares = (values: number[]) => sum(values.map((one) => (one - sum(values)
 const labels = (...given: Parameters<typeof scaleOf>) => scaleOf(...given).ticks.map(({ label }) => label)
 
 describe('importanceOf', () => {
-  it('equals the adjusted R² of ranks on categories', () => {
+  it('equals the adjusted R² of ranks on categories', async () => {
     const row = fc.tuple(fc.constantFrom('a', 'b', undefined), fc.nat(9))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(row, { minLength: 6, maxLength: 30 }), (rows) => {
         const [values, targets] = [rows.map(([one]) => one), rows.map(([, one]) => one)]
         const ranks = targets.map((own) => sum(targets.map((one) => (one < own ? 1 : one === own ? 0.5 : 0))))
@@ -43,8 +43,8 @@ describe('importanceOf', () => {
     expect(importanceOf('lr', [1, 1, 2], [1, 2, 3], 'min').score).toBeNull()
   })
 
-  it('rarely calls an unrelated number with all-distinct values significant', () => {
-    const orders = fc.sample(fc.array(fc.noBias(fc.integer()), { minLength: 12, maxLength: 12 }), {
+  it('rarely calls an unrelated number with all-distinct values significant', async () => {
+    const orders = await fc.sample(fc.array(fc.noBias(fc.integer()), { minLength: 12, maxLength: 12 }), {
       numRuns: 1000,
       seed: 1,
       unbiased: true,
@@ -84,9 +84,9 @@ describe('scaleOf', () => {
     expect(labels([0.1, 0.5, NaN], { metric: 'acc' })).toEqual(['NaN', '0.1', '0.2', '0.3', '0.4', '0.5'])
   })
 
-  it('places every value and tick on the axis, and keeps numbers in order', () => {
+  it('places every value and tick on the axis, and keeps numbers in order', async () => {
     const any = fc.oneof(fc.double(), fc.double({ min: 0 }), fc.constantFrom(undefined, null, 'a', true))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(any, { maxLength: 20 }), fc.constantFrom('', 'loss'), (values, metric) => {
         const { positions, ticks } = scaleOf(values, { metric })
         expect([...positions, ...ticks.map(({ at }) => at)].filter((at) => !(at >= 0 && at <= 1))).toEqual([])

@@ -1,5 +1,5 @@
 /** The pure parts of views and of comparing runs. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { differenceOf } from '../../lib/ui/model/core-baseline.ts'
 import { bestStepOf, valuesAtStep, type ReadSeries } from '../../lib/ui/model/core-best-step.ts'
@@ -62,7 +62,7 @@ test('the best step and the value at a step are exact, however coarse the first 
     size: 'max',
   })
   await fc.assert(
-    fc.asyncProperty(logged, fc.nat(5000), async (unsorted, step) => {
+    fc.property(logged, fc.nat(5000), async (unsorted, step) => {
       const rows = unsorted.toSorted(([a], [b]) => a - b)
       const read = readerOf(rows)
       expect(await bestStepOf(read, 'm', 'min')).toBe(rows.toSorted((a, b) => a[1] - b[1])[0]![0])

@@ -100,7 +100,7 @@ it('keeps colours when runs are hidden or shown in another order', async () => {
   expect(await colours()).toMatchObject(alone)
   await button('Show none').click()
   for (const name of ['run-3', 'run-11', 'run-1']) await button(`Show ${name}`).click()
-  await expect.poll(shownNames).toEqual(['run-11', 'run-3', 'run-1'])
+  await expect.poll(() => shownNames()).toEqual(['run-11', 'run-3', 'run-1'])
   const after = await colours()
   expect(after).toMatchObject({ 'run-3': before['run-3'], 'run-11': before['run-11'] })
   expect(new Set(Object.values(after)).size).toBe(3)
@@ -119,7 +119,7 @@ it('filters by typed values, and explains an invalid filter', async () => {
 
 it('shows and opens runs by keyboard, and lists the shortcuts', async () => {
   for (const key of ['j', 'j', ' ']) await page.keyboard.press(key)
-  await expect.poll(shownNames).toEqual(['run-11', 'run-10', 'run-3', 'run-1'])
+  await expect.poll(() => shownNames()).toEqual(['run-11', 'run-10', 'run-3', 'run-1'])
   await page.keyboard.press('Enter')
   await page.getByRole('heading', { name: 'sweep · run-10' }).waitFor()
   await page.keyboard.press('?')

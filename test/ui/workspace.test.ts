@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { viewOf } from '../../lib/ui/model/core-link.ts'
 import { byPrefix, DEFAULT_SELECTION, lineStyles, visibleOf } from '../../lib/ui/model/core-workspace.ts'
@@ -9,9 +9,9 @@ import type { RunLine } from '../../lib/ui/types.ts'
 const idsOf = (count: number): string[] => Array.from({ length: count }, (_, at) => `r${count - 1 - at}`)
 const runsOf = (count: number): RunLine[] => idsOf(count).map((id) => ({ id }) as RunLine)
 
-test('visible runs never share a style, and up to ten never share a colour', () => {
+test('visible runs never share a style, and up to ten never share a colour', async () => {
   const all = idsOf(60)
-  fc.assert(
+  await fc.assert(
     fc.property(fc.shuffledSubarray(all), (visible) => {
       const styles = lineStyles(all, new Set(visible), 10)
       const used = visible.map((id) => styles.get(id)!)
@@ -28,9 +28,9 @@ test('a new run changes no colour', () => {
   expect(after).toEqual(before)
 })
 
-test('a visible run keeps its colour while others are shown and hidden', () => {
+test('a visible run keeps its colour while others are shown and hidden', async () => {
   const all = idsOf(30)
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.shuffledSubarray(all, { maxLength: 10 })), (selections) => {
       let before = new Map<string, number>()
       for (const visible of selections) {

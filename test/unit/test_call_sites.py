@@ -2,7 +2,7 @@
 
 import unittest
 from contextlib import nullcontext
-from typing import Any, Dict
+from typing import Any
 
 from rankzero._base.call_sites import AFTER, BEFORE, OUTSIDE, Site, current_site, position_of
 
@@ -26,8 +26,8 @@ SCRIPTS = [
 
 
 def position_in(script: str) -> int:
-    sites: Dict[str, Site] = {}
-    names: Dict[str, Any] = {
+    sites: dict[str, Site] = {}
+    names: dict[str, Any] = {
         "log": lambda: sites.setdefault("log", current_site()),
         "update": lambda: sites.setdefault("update", current_site()),
         "context": nullcontext,

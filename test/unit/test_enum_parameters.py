@@ -7,7 +7,7 @@ from enum import Enum
 from rankzero._base.values import plain
 
 
-class Strategy(str, Enum):
+class Strategy(str, Enum):  # noqa: UP042 (frameworks define their enums this way)
     STEPS = "steps"
 
 

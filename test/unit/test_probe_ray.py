@@ -17,8 +17,9 @@ class RayWorker(ClientTest):
             modules[module] = ModuleType(module)
             setattr(modules[module], name, lambda *_, **__: "result")
             functions[call] = modules[module], name
-        with mock.patch.dict(sys.modules, modules), mock.patch.object(
-            crash, "_current", crash.Crashes(probe)
+        with (
+            mock.patch.dict(sys.modules, modules),
+            mock.patch.object(crash, "_current", crash.Crashes(probe)),
         ):
             crash._watch_ray()
             crash._watch_ray()

@@ -1,5 +1,5 @@
 /** The lines that live delivery makes of a run file's records. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { seriesOf, STEP_AXIS } from '../../lib/backend/wandb/core-step.ts'
 import { WANDB_AXIS_VALUES_MAX, WANDB_HELD_VALUES_MAX } from '../../lib/backend/wandb/limits.ts'
@@ -23,13 +23,13 @@ const ALL = { step: Infinity, ahead: [] }
 const sent = (history: History, steps: [step: number, values: Values][]): Values[] =>
   parsed(steps.flatMap(([step, values]) => [...history.take(record(step, values)), ...history.release(ALL)]))
 
-it('ends with the newest value of each metric and step, also across restarts', () => {
+it('ends with the newest value of each metric and step, also across restarts', async () => {
   const event = fc.record({
     step: fc.nat(12),
     name: fc.constantFrom('a', 'b', 'torch/lr', 'release', 'release ahead'),
     value: fc.nat(2),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(event, { maxLength: 40, size: 'max' }), fc.boolean(), (events, isWandbScript) => {
       const run = (isRestarted: boolean): { history: History; lines: Line[] } => {
         let history = new History(emptyHistory())

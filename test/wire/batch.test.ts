@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { BATCH_POINTS_MAX, BATCH_RECORDS_MAX } from '../../lib/wire/limits.ts'
 import { crc32 } from '../../lib/base/crc32.ts'
@@ -26,24 +26,24 @@ function resealed(blob: Uint8Array): Uint8Array {
 }
 
 describe('what was built is what is read', () => {
-  it('bit for bit, for all values, weights, layouts and payloads in any mixture', () => {
-    fc.assert(fc.property(instanceArb, recordsArb, (instance, records) => {
+  it('bit for bit, for all values, weights, layouts and payloads in any mixture', async () => {
+    await fc.assert(fc.property(instanceArb, recordsArb, (instance, records) => {
       const batch = decodeBatch(build(instance, records))
       expect(recordsOf(batch)).toStrictEqual(records)
       expect(batch).toMatchObject({ instance, firstSeq: records[0]!.seq, lastSeq: records.at(-1)!.seq })
     }), { numRuns: rounds(400) })
   })
 
-  it('with the records that belong to no row apart from the others', () => {
-    fc.assert(fc.property(instanceArb, recordsArb, (instance, records) => {
+  it('with the records that belong to no row apart from the others', async () => {
+    await fc.assert(fc.property(instanceArb, recordsArb, (instance, records) => {
       const batch = decodeBatch(build(instance, records))
       const apart = records.filter((r) => 'mark' in r && placementOf(r.mark ?? 0) === Placement.unmatched)
       expect(recordsOf({ ...batch, groups: [], payloads: [] })).toStrictEqual(apart)
     }), { numRuns: rounds(200) })
   })
 
-  it('also column by column, in any order', () => {
-    fc.assert(fc.property(instanceArb, recordsArb, (instance, records) => {
+  it('also column by column, in any order', async () => {
+    await fc.assert(fc.property(instanceArb, recordsArb, (instance, records) => {
       const blob = build(instance, records)
       const { groups, unmatched, ...batch } = decodeBatch(blob)
       const { groups: outlines, unmatched: others, ...outline } = outlineBatch(blob)
@@ -56,8 +56,8 @@ describe('what was built is what is read', () => {
     }), { numRuns: rounds(200) })
   })
 
-  it('with the numbers that the head announces, and never larger than `bytes` said', () => {
-    fc.assert(fc.property(instanceArb, recordsArb, (instance, records) => {
+  it('with the numbers that the head announces, and never larger than `bytes` said', async () => {
+    await fc.assert(fc.property(instanceArb, recordsArb, (instance, records) => {
       const builder = new BatchBuilder(instance)
       feed(builder, records)
       const blob = builder.finish()
@@ -69,8 +69,9 @@ describe('what was built is what is read', () => {
     }), { numRuns: rounds(200) })
   })
 
-  it('the same bytes for the same records, from a fresh builder, a second finish or after a reset', () => {
-    fc.assert(fc.property(recordsArb, recordsArb, (before, records) => {
+  it('the same bytes for the same records, from a fresh builder, a second finish or after a reset',
+    async () => {
+    await fc.assert(fc.property(recordsArb, recordsArb, (before, records) => {
       const builder = new BatchBuilder(INSTANCE)
       feed(builder, before)
       builder.finish()
@@ -81,8 +82,8 @@ describe('what was built is what is read', () => {
     }), { numRuns: rounds(100) })
   })
 
-  it('also from the middle of a larger buffer', () => {
-    fc.assert(fc.property(recordsArb, fc.nat(9), (records, offset) => {
+  it('also from the middle of a larger buffer', async () => {
+    await fc.assert(fc.property(recordsArb, fc.nat(9), (records, offset) => {
       const blob = build(INSTANCE, records)
       const room = new Uint8Array(blob.length + 20).fill(0xff)
       room.set(blob, offset)
@@ -132,18 +133,18 @@ describe('damage', () => {
     expect(() => decodeBatch(resealed(Uint8Array.of(...blob, 0)))).toThrow(DAMAGED)
   })
 
-  it('with a crc that fits gives a batch within bounds, or DAMAGED, and nothing else', () => {
+  it('with a crc that fits gives a batch within bounds, or DAMAGED, and nothing else', async () => {
     const flip = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 6 })
-    fc.assert(fc.property(recordsArb, flip, (records, flips) => {
+    await fc.assert(fc.property(recordsArb, flip, (records, flips) => {
       const blob = build(INSTANCE, records)
       for (const [at, byte] of flips) blob[20 + at % (blob.length - 24)] = byte
       expectBounded(resealed(blob))
     }), { numRuns: rounds(1500) })
   })
 
-  it('garbage behind a true head and crc gives a batch within bounds, or DAMAGED', () => {
+  it('garbage behind a true head and crc gives a batch within bounds, or DAMAGED', async () => {
     const head = build(INSTANCE, rising(1, 1, () => 0)).subarray(0, 20)
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 120 }), (garbage) => {
+    await fc.assert(fc.property(fc.uint8Array({ maxLength: 120 }), (garbage) => {
       expectBounded(resealed(Uint8Array.of(...head, ...garbage, 0, 0, 0, 0)))
     }), { numRuns: rounds(1500) })
   })

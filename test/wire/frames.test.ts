@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { FRAME_BYTES_MAX } from '../../lib/wire/limits.ts'
 import { crc32 } from '../../lib/base/crc32.ts'
@@ -29,15 +29,17 @@ describe('a frame', () => {
     expect(decodeFrame(encodeFrame(type, term, body as Bodies[FrameType]))).toEqual({ type, term, body })
   })
 
-  it('carries any names, numbers and times', () => {
+  it('carries any names, numbers and times', async () => {
     const name = fc.string({ unit: 'grapheme' }).filter((s) => s !== '__proto__')
     const whole = fc.maxSafeNat()
-    fc.assert(fc.property(fc.dictionary(name, whole), whole, fc.nat(0xffff_ffff), (points, seq, term) => {
+    await fc.assert(fc.property(
+      fc.dictionary(name, whole), whole, fc.nat(0xffff_ffff), (points, seq, term) => {
       const body = { instance: INSTANCE, from: 1, to: seq + 1, points: { ...points }, cause: 'spool cap' }
       fc.pre(seq < Number.MAX_SAFE_INTEGER)
       expect(decodeFrame(encodeFrame('SKIP', term, body))).toEqual({ type: 'SKIP', term, body })
     }))
-    fc.assert(fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), fc.maxSafeNat(), (at, now) => {
+    await fc.assert(fc.property(
+      fc.double({ noNaN: true, noDefaultInfinity: true }), fc.maxSafeNat(), (at, now) => {
       const body = { sentAt: at + 0, now, state: 'live' } // + 0: msgpackr writes -0 as 0
       expect(decodeFrame(encodeFrame('BEAT', 0, body)).body).toStrictEqual(body)
     }))
@@ -77,8 +79,8 @@ describe('what is no frame', () => {
     }
   })
 
-  it('random bytes are DAMAGED', () => {
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
+  it('random bytes are DAMAGED', async () => {
+    await fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
       expect(() => decodeFrame(bytes)).toThrow(DAMAGED)
     }))
     expect(() => decodeFrame(new Uint8Array(FRAME_BYTES_MAX + 1))).toThrow(DAMAGED)
@@ -130,9 +132,9 @@ describe('hostile msgpack with a true crc', () => {
     }
   })
 
-  it('mutated bodies give a checked frame, DAMAGED or PROTOCOL, and nothing else', () => {
+  it('mutated bodies give a checked frame, DAMAGED or PROTOCOL, and nothing else', async () => {
     const flips = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 5 })
-    fc.assert(fc.property(fc.constantFrom(...samples), flips, ({ type, term, body }, changes) => {
+    await fc.assert(fc.property(fc.constantFrom(...samples), flips, ({ type, term, body }, changes) => {
       if (type === 'BATCH') return
       const payload = encodeFrame(type as FrameType, term, body as Bodies[FrameType]).slice(8, -4)
       for (const [at, byte] of changes) payload[at % payload.length] = byte

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Kind, type RecordSink } from '../../lib/record/index.ts'
 import { BatchBuilder, type Batch } from '../../lib/wire/index.ts'
 

@@ -2,24 +2,29 @@
  * How rolldown builds dist/kafka/index.cjs, for a checkout and for the wheel. Every process that uses Kafka
  * loads this one file on demand.
  *
- * The library is bundled because two of its dependencies declare Node 22.19, although they run on Node 20.
- * There, npm would warn about it as a dependency and silently skip it as an optional one.
+ * The library is bundled so that the modules in REPLACED are neither installed nor loaded.
  */
+import assert from 'node:assert/strict'
 import { join } from 'node:path'
 
 /** Modules that are replaced, by the name under which the library imports them. */
 const REPLACED = {
   // The schema registry, with avsc and protobufjs.
   './registries/index.js': 'export {}',
-  // Validation of options. Compiling its schemas is most of the load time, and our options are typed.
-  'ajv/dist/2020.js': 'export class Ajv2020 { addKeyword() {} compile() { return () => true } }',
   // With DEBUG=* it would print requests, including the ones that carry the password.
   debug: 'export default () => () => {}',
   // The same codecs with the WebAssembly inline.
   '@platformatic/wasm-utils': null,
 }
 const STUB = '\0kafka:'
-const NATIVE_CRC = 'loadNativeCRC32C() ?? '
+/** By file, what the library loads with `createRequire`, which a bundler cannot follow. */
+const PATCHES = {
+  '/protocol/crc32c.js': ['loadNativeCRC32C() ?? ', ''],
+  '/protocol/murmur2.js': [
+    "const LRUCache = require('mnemonist/lru-cache.js')",
+    "import { LRUCache } from 'mnemonist'",
+  ],
+}
 
 const trimmed = {
   name: 'trimmed-kafka',
@@ -28,7 +33,12 @@ const trimmed = {
     return REPLACED[id] === null ? this.resolve(`${id}/bundled`, from) : STUB + id
   },
   load: (id) => (id.startsWith(STUB) ? REPLACED[id.slice(STUB.length)] : null),
-  transform: (code, id) => (id.endsWith('/protocol/crc32c.js') ? code.replace(NATIVE_CRC, '') : null),
+  transform(code, id) {
+    const [, [from, to] = []] = Object.entries(PATCHES).find(([end]) => id.endsWith(end)) ?? []
+    if (from === undefined) return null
+    assert(code.includes(from), `${id} no longer contains ${from}`)
+    return code.replace(from, to)
+  },
 }
 
 /**
@@ -45,6 +55,7 @@ export const kafkaBundle = (dist) => ({
     dir: join(dist, 'kafka'),
     entryFileNames: 'index.cjs',
     format: 'cjs',
+    codeSplitting: false,
     strict: true,
     // V8 keeps the text of a script in memory.
     minify: true,

@@ -1,6 +1,5 @@
 /** The entry point of dist/kafka/index.cjs (see bundle.js): the client library, with working codecs. */
 import { compressionsAlgorithms } from '@platformatic/kafka'
-import { decompress } from 'fzstd'
 import { decompressSnappy } from './core-snappy.ts'
 
 export { Admin, Consumer, NetworkError, Producer, saslOAuthBearer } from '@platformatic/kafka'
@@ -11,8 +10,7 @@ const decoders = {
   gzip: gzip.decompressSync,
   lz4: lz4.decompressSync,
   snappy: (data) => Buffer.concat(decompressSnappy(data, rawSnappy)),
-  // node:zlib has zstd since Node 22.15.
-  zstd: zstd.available ? zstd.decompressSync : (data) => Buffer.from(decompress(data)),
+  zstd: zstd.decompressSync,
 }
 
 for (const [name, decode] of Object.entries(decoders)) {

@@ -9,11 +9,13 @@ import { native } from '../../base/native.ts'
 import { cliOf } from '../../daemon/spawn.ts'
 import type { Finding } from '../../backend/index.ts'
 
+/** The wheel runs on this release, the newest that PyPI has as a stable package. */
+const WHEEL_NODE = 24
+
 export function machineFindings(env: NodeJS.ProcessEnv): Finding[] {
   const found: Finding[] = []
-  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
-  if (major < 20 || (major === 20 && minor < 19)) {
-    const what = `node ${process.versions.node} is older than 20.19`
+  if (Number.parseInt(process.versions.node) < WHEEL_NODE) {
+    const what = `node ${process.versions.node} is too old for rankzero`
     found.push({ level: 'error', what, remedy: installation().node })
   }
   if (native.kind === 'twin') {

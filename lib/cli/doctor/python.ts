@@ -67,8 +67,8 @@ export function pythonFindings(python: Python | null): Finding[] {
   const { path, version, client, clientInRun } = python
   const [major = 0, minor = 0] = version.split('.').map(Number)
   const found: Finding[] = []
-  if (major < 3 || (major === 3 && minor < 8)) {
-    const what = `${path} is Python ${version}; the Python client needs 3.8 or later`
+  if (major < 3 || (major === 3 && minor < 11)) {
+    const what = `${path} is Python ${version}; the Python client needs 3.11 or later`
     found.push({ level: 'warning', what, remedy: 'put a newer python3 first on PATH' })
   }
   const install = installation().client(path)

@@ -16,7 +16,7 @@ export interface TorchChecks {
 /** Without PyTorch, this imports nothing. The probe is this command's, as it is under `rankzero run`. */
 const CODE = `
 import importlib.util, sys
-if importlib.util.find_spec("torch") is None or sys.version_info < (3, 8):
+if importlib.util.find_spec("torch") is None or sys.version_info < (3, 11):
     print("null")
 else:
     sys.path.insert(0, sys.argv[1])

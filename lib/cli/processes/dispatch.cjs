@@ -4,7 +4,7 @@
 const [name = '', ...args] = process.argv.slice(2)
 const major = parseInt(process.versions.node)
 /** The newest Node that these flags were tried with. V8 complains on stderr of one that it does not know. */
-const NEWEST = 24
+const NEWEST = 26
 /** Short and frequent commands, which spend most of their time on loading. */
 const BUNDLES = new Map(
   Object.entries({ columns: 'columns', runs: 'runs', status: 'runs', '--help': 'help', '-h': 'help' }),
@@ -23,8 +23,8 @@ function keepV8Small() {
   // The bytes of dead batches lie outside of that space, and go only when it is collected: do that earlier.
   setV8Flags('--minor-gc-task-trigger=40')
   // TurboFan maps 6 MB of code and keeps 3 MB in each process. Our hot loops need only Maglev, the compiler
-  // below it, which is on from Node 24.
-  if (major >= 24 && process.config.variables.v8_enable_maglev) setV8Flags('--no-turbofan')
+  // below it.
+  if (process.config.variables.v8_enable_maglev) setV8Flags('--no-turbofan')
   // Optimizing undici's HTTP parser, which is WebAssembly, keeps 9 MB for a few small responses per second.
   if (name === 'aggregator') setV8Flags('--no-wasm-dynamic-tiering --no-wasm-tier-up')
 }

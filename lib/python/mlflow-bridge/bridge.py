@@ -15,9 +15,10 @@ import re
 import signal
 import sys
 import threading
-from typing import Any, Dict, Iterator, Optional, Set, Tuple
+from collections.abc import Iterator
+from typing import Any
 
-Json = Dict[str, Any]
+Json = dict[str, Any]
 
 CHANNEL = 3
 PLUGINS = {"arn": ("sagemaker_mlflow", "sagemaker-mlflow"), "azureml": ("azureml.mlflow", "azureml-mlflow")}
@@ -54,7 +55,7 @@ def require(module: str, package: str) -> None:
         raise BridgeError("missing", f"cannot import {module} ({error})", package) from error
 
 
-def causes(error: Optional[BaseException]) -> Iterator[BaseException]:
+def causes(error: BaseException | None) -> Iterator[BaseException]:
     seen = set()
     while error is not None and id(error) not in seen:
         seen.add(id(error))
@@ -82,11 +83,11 @@ class Client:
         self._lock = threading.Lock()
         self._sdk_warning = SdkWarning()
         self._store: Any = None
-        self._databricks: Optional[Tuple[Any, Any]] = None
-        self._repositories: Dict[str, Any] = {}
-        self._secrets: Set[str] = {value for name, value in os.environ.items() if SECRET_NAME.search(name)}
+        self._databricks: tuple[Any, Any] | None = None
+        self._repositories: dict[str, Any] = {}
+        self._secrets: set[str] = {value for name, value in os.environ.items() if SECRET_NAME.search(name)}
 
-    def load(self, root: Optional[str] = None) -> Json:
+    def load(self, root: str | None = None) -> Json:
         """Checks that this Python can reach the tracking server, or else the artifact `root`."""
         require("mlflow.utils.rest_utils", "mlflow-skinny")
         logging.getLogger("mlflow.utils.databricks_utils").addHandler(self._sdk_warning)
@@ -107,7 +108,7 @@ class Client:
                 raise BridgeError("missing", f"has no plug-in for MLFLOW_TRACKING_AUTH={credentials.auth}")
         return {"host": credentials.host}
 
-    def call(self, method: str, path: str, body: Optional[str], timeout: float) -> Json:
+    def call(self, method: str, path: str, body: str | None, timeout: float) -> Json:
         """Makes one REST call. `path` includes the query, and `timeout` is in seconds."""
         response = self._send(method, path, body, timeout)
         if response.status_code in (401, 403) and self._databricks is not None:
@@ -158,7 +159,7 @@ class Client:
             self._repositories[root] = repository
         return repository
 
-    def _login(self) -> Tuple[Any, Json]:
+    def _login(self) -> tuple[Any, Json]:
         """Returns current credentials, and further arguments of `http_request`."""
         from mlflow.tracking._tracking_service.utils import _get_store
 
@@ -190,7 +191,7 @@ class Client:
             raise BridgeError("failed", self._sdk_warning.text)
         return credentials
 
-    def _send(self, method: str, path: str, body: Optional[str], timeout: float) -> Any:
+    def _send(self, method: str, path: str, body: str | None, timeout: float) -> Any:
         import requests
         from mlflow.utils.rest_utils import http_request
 
@@ -220,7 +221,7 @@ class Client:
         return response
 
 
-def without_sdk_transport(credentials: Any) -> Tuple[Any, Any]:
+def without_sdk_transport(credentials: Any) -> tuple[Any, Any]:
     """Separates the Databricks SDK's login, which renews tokens, from its HTTP client.
 
     That client repeats requests that time out, which could create a run twice.

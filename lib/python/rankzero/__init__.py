@@ -15,6 +15,13 @@ import sys
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, Callable, List, Mapping, Optional, Union
 
+# `rankzero run` puts the client on the path of any interpreter, so pip's check does not cover this.
+if sys.version_info < (3, 11):
+    raise ImportError(
+        "rankzero cannot log from %s, which is Python %d.%d. Run the script with Python 3.11 or newer."
+        % (sys.executable, *sys.version_info[:2])
+    )
+
 from ._base import open_mpi as _open_mpi
 from ._base.version import __version__ as __version__
 from ._logger import current, start as _start, stopping as _stopping

@@ -1,13 +1,12 @@
 """`python -m rankzero`: the command, also where its folder is not on PATH."""
 import os
 import sys
-from typing import List
 
 from ._base.find_command import cli_of
 from .errors import RankzeroError
 
 
-def _find() -> List[str]:
+def _find() -> list[str]:
     """Raises RankzeroError."""
     cli = cli_of(os.environ)
     if cli is not None:

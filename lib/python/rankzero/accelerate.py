@@ -6,9 +6,10 @@ they log by `rankzero.log()`, which is why the run is open on all of them.
 """
 
 import sys
-from functools import lru_cache
+from collections.abc import Mapping
+from functools import cache
 from types import FrameType
-from typing import Any, Dict, Mapping, Optional
+from typing import Any
 from weakref import WeakSet
 
 from accelerate import Accelerator
@@ -52,12 +53,12 @@ class RankzeroTracker(GeneralTracker):  # type: ignore[misc]
     requires_logging_directory = False
     main_process_only = False
 
-    def __init__(self, project: Optional[str] = None, **init: Any) -> None:
+    def __init__(self, project: str | None = None, **init: Any) -> None:
         super().__init__()
         options = self._options = {"project": project, **init}
         run = trainings.join(options, "training")
         self._run = trainings.begin(options) if run in _finished else run
-        self._lists: Dict[int, Any] = {}
+        self._lists: dict[int, Any] = {}
         """By ID, each `Accelerator.trackers` that this tracker was found in."""
         if run.rank > 0:
             _finish_on_all_ranks()
@@ -98,9 +99,9 @@ class RankzeroTracker(GeneralTracker):  # type: ignore[misc]
         self._follow(sys._getframe(1))
         self._run.params(dict(values))
 
-    def log(self, values: Mapping[str, Any], step: Optional[int] = None, **_: Any) -> None:
+    def log(self, values: Mapping[str, Any], step: int | None = None, **_: Any) -> None:
         self._follow(sys._getframe(1))
-        numbers: Dict[str, Any] = {
+        numbers: dict[str, Any] = {
             name: value for name, value in values.items() if not isinstance(value, str)
         }
         self._run.log(numbers, step=step)
@@ -122,7 +123,7 @@ class RankzeroTracker(GeneralTracker):  # type: ignore[misc]
         trainings.hold(self._run)
 
 
-@lru_cache(maxsize=None)
+@cache
 def _finish_on_all_ranks() -> None:
     """Accelerate calls `finish()` only on rank 0, whose next tracker would start a run without the others."""
     original = Accelerator.end_training
@@ -136,7 +137,7 @@ def _finish_on_all_ranks() -> None:
     replace(Accelerator, "end_training", end_training)
 
 
-@lru_cache(maxsize=None)
+@cache
 def _count_steps_on_all_ranks() -> None:
     """Accelerate calls `log()` only on rank 0, whose current step would move without that of the others."""
     original = Accelerator.log

@@ -6,7 +6,8 @@ under their own names, of each epoch as `epoch/…`. Where Keras has reduced the
 
 import sys
 import threading
-from typing import Any, Mapping, Optional
+from collections.abc import Mapping
+from typing import Any
 from weakref import WeakKeyDictionary, ref
 
 import keras
@@ -50,12 +51,12 @@ class RankzeroCallback(keras.callbacks.Callback):  # type: ignore[misc]
         self._batches = batches
         self._init = init
         self._first = 0
-        self._offset: Optional[int] = None
+        self._offset: int | None = None
         """Epochs of earlier calls of `fit()`. None until the first epoch shows `initial_epoch`."""
         self._run: Any = None
         """Keras calls back from other threads, which may have another active run."""
 
-    def on_train_begin(self, logs: Optional[Mapping[str, Any]] = None) -> None:
+    def on_train_begin(self, logs: Mapping[str, Any] | None = None) -> None:
         run = trainings.current(self._init)
         earlier = None if run is None else _progress.get(run)
         continues = earlier is not None and earlier.model() is self.model
@@ -65,7 +66,7 @@ class RankzeroCallback(keras.callbacks.Callback):  # type: ignore[misc]
         self._offset = None
         run.params({name: value for name, value in self.params.items() if name != "verbose"})
 
-    def on_epoch_begin(self, epoch: int, logs: Optional[Mapping[str, Any]] = None) -> None:
+    def on_epoch_begin(self, epoch: int, logs: Mapping[str, Any] | None = None) -> None:
         progress = self._progress()
         if self._offset is None:
             self._offset = progress.epochs if epoch == 0 else 0
@@ -74,7 +75,7 @@ class RankzeroCallback(keras.callbacks.Callback):  # type: ignore[misc]
         self._first = progress.steps if epoch == progress.epochs else epoch * steps
         progress.epochs, progress.steps = epoch + 1, self._first + steps
 
-    def on_train_batch_end(self, batch: int, logs: Optional[Mapping[str, Any]] = None) -> None:
+    def on_train_batch_end(self, batch: int, logs: Mapping[str, Any] | None = None) -> None:
         # Batches may come in another order, and their number may be unknown.
         progress = self._progress()
         with progress.lock:
@@ -82,7 +83,7 @@ class RankzeroCallback(keras.callbacks.Callback):  # type: ignore[misc]
         if self._batches and logs:
             self._log(logs, self._first + batch)
 
-    def on_epoch_end(self, epoch: int, logs: Optional[Mapping[str, Any]] = None) -> None:
+    def on_epoch_end(self, epoch: int, logs: Mapping[str, Any] | None = None) -> None:
         values = {"epoch/%s" % name: value for name, value in (logs or {}).items()}
         self._log(values, epoch + (self._offset or 0))
 

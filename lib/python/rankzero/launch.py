@@ -8,8 +8,9 @@ import signal
 import subprocess
 import sys
 import threading
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import Any, Dict, List, Literal, Mapping, NamedTuple, Optional, Sequence, Union
+from typing import Any, Literal, NamedTuple, Union
 
 from ._reader.frames import command_of
 from ._reader.process import start_command
@@ -30,7 +31,7 @@ class SessionResult(NamedTuple):
     """
 
     id: str
-    status: Union[Literal["finished", "failed", "killed", "preempted", "partial", "lost"], str, None]
+    status: Literal["finished", "failed", "killed", "preempted", "partial", "lost"] | str | None
 
 
 class WorkerFailure(NamedTuple):
@@ -46,9 +47,9 @@ class WorkerFailure(NamedTuple):
 
     rank: int
     pid: int
-    exit_code: Optional[int]
-    signal_code: Optional[str]
-    exception: Optional[Dict[str, str]]
+    exit_code: int | None
+    signal_code: str | None
+    exception: dict[str, str] | None
 
 
 class RunResult(NamedTuple):
@@ -59,22 +60,22 @@ class RunResult(NamedTuple):
         stopped: `should_stop()` has returned true in a worker, or a signal or `abort` has stopped them.
     """
 
-    failures: List[WorkerFailure]
+    failures: list[WorkerFailure]
     stopped: bool
 
 
 def open_session(
     *,
-    world_size: Optional[int] = None,
-    local_world_size: Optional[int] = None,
-    nodes: Optional[int] = None,
-    node_rank: Optional[int] = None,
-    head: Optional[str] = None,
-    project: Optional[str] = None,
-    name: Optional[str] = None,
-    key: Optional[str] = None,
-    resume: Optional[str] = None,
-    abort: Optional[threading.Event] = None,
+    world_size: int | None = None,
+    local_world_size: int | None = None,
+    nodes: int | None = None,
+    node_rank: int | None = None,
+    head: str | None = None,
+    project: str | None = None,
+    name: str | None = None,
+    key: str | None = None,
+    resume: str | None = None,
+    abort: threading.Event | None = None,
     **options: Union[str, float, bool, Sequence[str], "os.PathLike[str]", None],
 ) -> "Session":
     """Opens a run and takes the lock on its key. It changes neither signal handlers nor `os.environ`.
@@ -109,9 +110,9 @@ class Session:
         dir: Its directory, which `read()` accepts.
     """
 
-    def __init__(self, options: Dict[str, Any], abort: Optional[threading.Event] = None) -> None:
+    def __init__(self, options: dict[str, Any], abort: threading.Event | None = None) -> None:
         self._lock = threading.RLock()
-        self._result: Optional[SessionResult] = None
+        self._result: SessionResult | None = None
         self._pid = os.getpid()
         self._is_running = False
         self._is_unused = True
@@ -138,8 +139,8 @@ class Session:
         self,
         command: Sequence[Union[str, "os.PathLike[str]"]],
         cwd: Union[str, "os.PathLike[str]"] = ".",
-        env: Optional[Mapping[str, Optional[str]]] = None,
-        abort: Optional[threading.Event] = None,
+        env: Mapping[str, str | None] | None = None,
+        abort: threading.Event | None = None,
     ) -> RunResult:
         """Starts this node's workers as `rankzero run --nproc` does, and returns when all have exited.
 
@@ -170,8 +171,8 @@ class Session:
         )
 
     def variables(
-        self, rank: Optional[int] = None, local_rank: Optional[int] = None, rendezvous: Optional[str] = None
-    ) -> Dict[str, str]:
+        self, rank: int | None = None, local_rank: int | None = None, rendezvous: str | None = None
+    ) -> dict[str, str]:
         """Returns only the variables that `env` adds, for `docker run -e` or ssh.
 
         Args:
@@ -183,8 +184,8 @@ class Session:
         return {name: env[name] for name in self._attempt["added"] if name in env}
 
     def env(
-        self, rank: Optional[int] = None, local_rank: Optional[int] = None, rendezvous: Optional[str] = None
-    ) -> Dict[str, str]:
+        self, rank: int | None = None, local_rank: int | None = None, rendezvous: str | None = None
+    ) -> dict[str, str]:
         """Returns the whole environment for a worker that you start yourself.
 
         Args:
@@ -197,7 +198,7 @@ class Session:
         self._is_unused = False
         if rank is None:
             return dict(self._attempt["jobEnv"])
-        env: Dict[str, str] = dict(self._attempt["env"])
+        env: dict[str, str] = dict(self._attempt["env"])
         local = rank % int(env["LOCAL_WORLD_SIZE"]) if local_rank is None else local_rank
         for scope, value in (("", rank), ("LOCAL_", local)):
             size = int(env[scope + "WORLD_SIZE"])
@@ -212,7 +213,7 @@ class Session:
             env["MASTER_ADDR"], env["MASTER_PORT"] = address.groups()
         return env
 
-    def exited(self, rank: int, returncode: int, pid: Optional[int] = None, killed: bool = False) -> None:
+    def exited(self, rank: int, returncode: int, pid: int | None = None, killed: bool = False) -> None:
         """Records how a worker ended.
 
         Args:
@@ -235,9 +236,9 @@ class Session:
 
     def restart(
         self,
-        world_size: Optional[int] = None,
-        local_world_size: Optional[int] = None,
-        nodes: Optional[int] = None,
+        world_size: int | None = None,
+        local_world_size: int | None = None,
+        nodes: int | None = None,
     ) -> None:
         """Starts the next attempt, which continues the run. Call it after all workers have exited.
 
@@ -251,7 +252,7 @@ class Session:
             type="restart", worldSize=world_size, localWorldSize=local_world_size, nodes=nodes
         )
 
-    def end(self, returncode: Optional[int] = None) -> SessionResult:
+    def end(self, returncode: int | None = None) -> SessionResult:
         """Ends the run, waits for its delivery and frees the key. A second call returns the same result.
 
         Args:
@@ -273,7 +274,7 @@ class Session:
     def __enter__(self) -> "Session":
         return self
 
-    def __exit__(self, kind: object, error: Optional[BaseException], traceback: object) -> None:
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         if os.getpid() != self._pid:
             return  # A forked worker is leaving the block.
         is_clean = error is None or (isinstance(error, SystemExit) and not error.code)
@@ -303,7 +304,7 @@ class Session:
             with suppress(RankzeroError):
                 self._reply()
 
-    def _awaits_reply(self, abort: Optional[threading.Event]) -> bool:
+    def _awaits_reply(self, abort: threading.Event | None) -> bool:
         """Returns False if `abort` is set first."""
         poll = select.poll()
         poll.register(self._replies, select.POLLIN)
@@ -331,7 +332,7 @@ class Session:
             self._process.wait(1)
 
 
-def _in_camel_case(options: Dict[str, Any]) -> Dict[str, Any]:
+def _in_camel_case(options: dict[str, Any]) -> dict[str, Any]:
     return {
         re.sub("_(.)", lambda part: part[1].upper(), name): value
         for name, value in options.items()
@@ -339,7 +340,7 @@ def _in_camel_case(options: Dict[str, Any]) -> Dict[str, Any]:
     }
 
 
-def _exit_of(returncode: Optional[int]) -> Dict[str, Any]:
+def _exit_of(returncode: int | None) -> dict[str, Any]:
     returncode = getattr(returncode, "returncode", returncode)  # The result of subprocess.run().
     if returncode is None or returncode >= 0:
         return {"exitCode": returncode}

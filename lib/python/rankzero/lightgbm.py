@@ -1,7 +1,8 @@
 """LightGBM: `lgb.train(…, callbacks=[log_evaluation()])`, also for its scikit-learn classes."""
 
 import socket
-from typing import Any, Callable, Dict, Mapping
+from collections.abc import Callable, Mapping
+from typing import Any
 
 from ._logger import trainings
 
@@ -32,7 +33,7 @@ def log_evaluation(**init: Any) -> Callable[[Any], None]:
     return log
 
 
-def _rank_of(params: Mapping[str, Any]) -> Dict[str, int]:
+def _rank_of(params: Mapping[str, Any]) -> dict[str, int]:
     """Workers of Dask have no variables that say it: it is the place in the list that LightGBM was given."""
     machines = str(params.get("machines") or "").split(",")
     port = str(params.get("local_listen_port"))

@@ -8,8 +8,9 @@ ranks itself, in `fit()`.
 import os
 import sys
 from argparse import Namespace
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from typing import Any, Callable, Dict, Mapping, Optional, Sequence, Tuple, Union
+from typing import Any, Union
 from weakref import WeakKeyDictionary, ref
 
 try:
@@ -40,7 +41,7 @@ def _no_model() -> None:
     return None
 
 
-def _running_call() -> Tuple[Optional[str], Any, Any, Any]:
+def _running_call() -> tuple[str | None, Any, Any, Any]:
     """Which of `fit()`, `validate()` and `test()` is on the stack, with its trainer, model and checkpoint.
 
     Lightning asks for a logger's run, to name the checkpoint directory, before it tells the logger any of it.
@@ -119,15 +120,15 @@ class RankzeroLogger(Logger):  # type: ignore[misc]
 
     def __init__(
         self,
-        project: Optional[str] = None,
-        name: Optional[str] = None,
+        project: str | None = None,
+        name: str | None = None,
         config: Any = None,
-        key: Optional[str] = None,
-        tags: Optional[Sequence[str]] = None,
-        group: Optional[str] = None,
-        notes: Optional[str] = None,
-        resume: Optional[str] = None,
-        mode: Optional[str] = None,
+        key: str | None = None,
+        tags: Sequence[str] | None = None,
+        group: str | None = None,
+        notes: str | None = None,
+        resume: str | None = None,
+        mode: str | None = None,
         dir: Union[str, "os.PathLike[str]", None] = None,
         **init: Any,
     ) -> None:
@@ -137,22 +138,22 @@ class RankzeroLogger(Logger):  # type: ignore[misc]
             "notes": notes, "resume": resume, "mode": mode, "dir": dir,
         }
         self._init = {**{option: value for option, value in named.items() if value is not None}, **init}
-        self._root: Optional[str] = None
+        self._root: str | None = None
         """The `default_root_dir` of the last trainer."""
         self._model: Callable[[], Any] = _no_model
         """From the start of a fit, validation or test until its first metrics."""
         self._checkpoints = _Checkpoints(self)
-        self._run: Optional[Run] = None
+        self._run: Run | None = None
         """The run of the last `fit()`."""
         self._is_fitting = False
         """The run of the present `fit()` is chosen."""
         self._is_unused = False
         """That run holds no training yet."""
-        self._early: Optional[DeferredRun] = None
+        self._early: DeferredRun | None = None
         """Takes the records that may precede a `fit()`, while the open run holds another training."""
         self._early_model: Callable[[], Any] = _no_model
 
-    def __getstate__(self) -> Dict[str, Any]:
+    def __getstate__(self) -> dict[str, Any]:
         forgotten = {"_model": _no_model, "_early_model": _no_model, "_run": None, "_early": None}
         return {**vars(self), **forgotten, "_is_fitting": False}
 
@@ -172,7 +173,7 @@ class RankzeroLogger(Logger):  # type: ignore[misc]
             self._run = trainings.begin(self._init) if trainings.is_held(start.current()) else None
         return self._run or trainings.join(self._init)
 
-    def _may_precede_fit(self, call: Optional[str], model: Any) -> bool:
+    def _may_precede_fit(self, call: str | None, model: Any) -> bool:
         run = self._run or start.current()
         is_trained = run is not None and model is _trained.get(run, _no_model)()
         if self._run is None:
@@ -186,13 +187,13 @@ class RankzeroLogger(Logger):  # type: ignore[misc]
             self._early_model = self._early_model if model is None else ref(model)
         return early
 
-    def _early_for(self, model: Any) -> Optional[DeferredRun]:
+    def _early_for(self, model: Any) -> DeferredRun | None:
         """A reused logger may have evaluated another model, which then was the trained one."""
         if self._early is not None and self._run is not None and self._early_model() is not model:
             self._early.settle()
         return self._early if self._early is not None and self._early.is_open else None
 
-    def _choose_run(self, is_restored: bool, state: Optional[Mapping[str, str]], model: Any) -> None:
+    def _choose_run(self, is_restored: bool, state: Mapping[str, str] | None, model: Any) -> None:
         if self._is_fitting:
             return
         self._is_fitting = True
@@ -223,7 +224,7 @@ class RankzeroLogger(Logger):  # type: ignore[misc]
         return os.path.join(self._root or os.getcwd(), self.name, self.version)
 
     @property
-    def save_dir(self) -> Optional[str]:
+    def save_dir(self) -> str | None:
         """`None`, so that default checkpoints go below the trainer's `default_root_dir`."""
         # `Trainer.log_dir` reads `log_dir` only from CSV and TensorBoard loggers, and this from the others.
         # `ModelCheckpoint` reads it too, but appends the name and version.
@@ -249,14 +250,14 @@ class RankzeroLogger(Logger):  # type: ignore[misc]
         restored = max(step, lightning_step(trainer)) if trainer.ckpt_path else None
         begin_training(self.experiment, restored, None)
 
-    def log_metrics(self, metrics: Mapping[str, Any], step: Optional[int] = None) -> None:
+    def log_metrics(self, metrics: Mapping[str, Any], step: int | None = None) -> None:
         if step is not None and self._model is not _no_model:
             self._rewind(step)
         run, self._is_unused = self.experiment, False
         log_merged(run, metrics, step)
         self._checkpoints.extend()
 
-    def log_hyperparams(self, params: Union[Mapping[str, Any], Namespace], *_: Any, **__: Any) -> None:
+    def log_hyperparams(self, params: Mapping[str, Any] | Namespace, *_: Any, **__: Any) -> None:
         self.experiment.params(vars(params) if isinstance(params, Namespace) else dict(params))
 
     def after_save_checkpoint(self, checkpoint_callback: Any) -> None:

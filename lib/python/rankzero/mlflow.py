@@ -10,7 +10,8 @@ parallel run is a part of the run that is open: its name precedes its metrics, p
 import os
 import re
 import sys
-from typing import Any, Dict, Iterable, List, Optional, Sequence, Set
+from collections.abc import Iterable, Sequence
+from typing import Any
 
 from mlflow.entities import LifecycleStage, Metric, Run, RunInfo, RunStatus
 from mlflow.store.entities.paged_list import PagedList
@@ -43,22 +44,22 @@ class Failed(Exception):
 class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
     """See mlflow.store.tracking.abstract_store.AbstractStore."""
 
-    def __init__(self, store_uri: Optional[str] = None, artifact_uri: Optional[str] = None) -> None:
+    def __init__(self, store_uri: str | None = None, artifact_uri: str | None = None) -> None:
         super().__init__()
-        self._writers: Dict[str, Writer] = {}
-        self._created: Set[str] = set()
-        self._host: Optional[Host] = None
-        self._pools: Dict[str, Host] = {}
+        self._writers: dict[str, Writer] = {}
+        self._created: set[str] = set()
+        self._host: Host | None = None
+        self._pools: dict[str, Host] = {}
         """By their ID, the live runs of other processes that this one has joined."""
 
     # --- runs
 
     def create_run(
         self,
-        experiment_id: Optional[str],
+        experiment_id: str | None,
         user_id: str,
         start_time: int,
-        tags: Optional[List[Any]],
+        tags: list[Any] | None,
         run_name: str,
     ) -> Run:
         experiment_id = self.get_experiment(experiment_id or "0").experiment_id
@@ -97,7 +98,7 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
         return self._entity(record, snapshot)
 
     def update_run_info(
-        self, run_id: str, run_status: Any, end_time: Optional[int], run_name: Optional[str]
+        self, run_id: str, run_status: Any, end_time: int | None, run_name: str | None
     ) -> RunInfo:
         record = self._existing(run_id)
         with lock():
@@ -121,11 +122,11 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
     def _search_runs(
         self,
         experiment_ids: Iterable[str],
-        filter_string: Optional[str],
+        filter_string: str | None,
         run_view_type: Any,
         max_results: int,
         order_by: Any,
-        page_token: Optional[str],
+        page_token: str | None,
     ) -> Any:
         wanted, snapshot, records = set(map(str, experiment_ids)), Snapshot(), all_records()
         snapshot.await_ends([record for record in records if record.id not in self._writers])
@@ -166,8 +167,8 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
         self,
         run_id: str,
         metric_key: str,
-        max_results: Optional[int] = None,
-        page_token: Optional[str] = None,
+        max_results: int | None = None,
+        page_token: str | None = None,
     ) -> Any:
         record = self._existing(run_id)
         settle(start.current())
@@ -179,7 +180,7 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
         points = history_of(record, metric_key)
         return PagedList([Metric(metric_key, value, began, step) for step, value in points], None)
 
-    def log_inputs(self, run_id: str, datasets: Optional[Sequence[Any]] = None, models: Any = None) -> None:
+    def log_inputs(self, run_id: str, datasets: Sequence[Any] | None = None, models: Any = None) -> None:
         for each in datasets or []:
             use = next((tag.value for tag in each.tags if tag.key == "mlflow.data.context"), "dataset")
             with lock():
@@ -205,7 +206,7 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
         writer = self._writers.get(record.id)
         return snapshot.entity(record, None if writer is None else writer.latest, record.id in self._created)
 
-    def _existing(self, run_id: str, snapshot: Optional[Snapshot] = None) -> Record:
+    def _existing(self, run_id: str, snapshot: Snapshot | None = None) -> Record:
         record = record_of(run_id)
         if record.info or run_id in self._writers or run_id in (snapshot or Snapshot()).runs:
             return record
@@ -216,7 +217,7 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
                     return record
         raise not_found("Run '%s'" % run_id)
 
-    def _set_tags(self, record: Record, tags: Dict[str, str]) -> None:
+    def _set_tags(self, record: Record, tags: dict[str, str]) -> None:
         """Tagging a run that has ended starts no rankzero run."""
         writer = self._writers.get(record.id)
         for key, text in tags.items():
@@ -227,7 +228,7 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
         if NAME_TAG in tags:
             record.write("info", info={"run_name": tags[NAME_TAG]})
 
-    def _set_status(self, record: Record, status: str, end_time: Optional[int]) -> None:
+    def _set_status(self, record: Record, status: str, end_time: int | None) -> None:
         writer = self._writer(record.id) if status == "RUNNING" else self._writers.get(record.id)
         if writer is not None and status != "RUNNING":
             writer.note_final()
@@ -279,7 +280,7 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
             writer.join(host, prefix)
         return writer
 
-    def _join_pool(self, record: Record) -> Optional[Host]:
+    def _join_pool(self, record: Record) -> Host | None:
         """None unless the run is live in another process, and this one is not a rank of its job."""
         own = self._open_host()
         is_rank = own is not None and own.pid == os.getpid() and own.pool is None and not own.is_parents
@@ -303,13 +304,13 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
             if pool.pid == os.getpid() and pool.is_open():
                 settle(pool.run)
 
-    def _open_host(self) -> Optional[Host]:
+    def _open_host(self) -> Host | None:
         return self._host if self._host is not None and self._host.is_open() else None
 
     def _is_busy(self, host: Host) -> bool:
         return any(writer.is_running and writer.host is host for writer in self._writers.values())
 
-    def _start(self, experiment_id: str, name: str, notes: Optional[str] = None) -> Host:
+    def _start(self, experiment_id: str, name: str, notes: str | None = None) -> Host:
         if self._host is not None:
             self._host.series.clear()
         experiment = self.get_experiment(experiment_id).name

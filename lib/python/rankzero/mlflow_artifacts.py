@@ -7,7 +7,7 @@ bytes.
 import os
 import posixpath
 import shutil
-from typing import Any, Dict, List, Optional
+from typing import Any
 
 from mlflow.entities import FileInfo
 from mlflow.store.artifact.artifact_repo import ArtifactRepository
@@ -38,7 +38,7 @@ class Artifacts(ArtifactRepository):  # type: ignore[misc]
         self._folder = rest if first == "artifacts" else folder
         self._root = "" if run == self._run else "%s%s/" % (PARTS, run[len(self._run) + 1 :])
 
-    def log_artifact(self, local_file: str, artifact_path: Optional[str] = None) -> None:
+    def log_artifact(self, local_file: str, artifact_path: str | None = None) -> None:
         run = Host(start.current() or start.init())
         root = self._root
         if run.id != self._run:
@@ -48,7 +48,7 @@ class Artifacts(ArtifactRepository):  # type: ignore[misc]
             say_once("mlflow", self._id, "that run has ended, so new data is logged to run %s" % run.id)
         log_copy(run.run, local_file, root + self._name(artifact_path, os.path.basename(local_file)))
 
-    def log_artifacts(self, local_dir: str, artifact_path: Optional[str] = None) -> None:
+    def log_artifacts(self, local_dir: str, artifact_path: str | None = None) -> None:
         for folder, _, names in os.walk(local_dir):
             below = os.path.relpath(folder, local_dir)
             path = (
@@ -57,9 +57,9 @@ class Artifacts(ArtifactRepository):  # type: ignore[misc]
             for name in sorted(names):
                 self.log_artifact(os.path.join(folder, name), path)
 
-    def list_artifacts(self, path: Optional[str] = None) -> List[FileInfo]:
+    def list_artifacts(self, path: str | None = None) -> list[FileInfo]:
         begin = self._name(path, "")
-        found: Dict[str, FileInfo] = {}
+        found: dict[str, FileInfo] = {}
         for name, asset in self._assets().items():
             if not name.startswith(begin):
                 continue
@@ -78,10 +78,10 @@ class Artifacts(ArtifactRepository):  # type: ignore[misc]
             )
         shutil.copyfile(asset["path"], local_path)
 
-    def _name(self, path: Optional[str], name: str) -> str:
+    def _name(self, path: str | None, name: str) -> str:
         return posixpath.join(self._folder, path or "", name)
 
-    def _assets(self) -> Dict[str, Any]:
+    def _assets(self) -> dict[str, Any]:
         """The last of each name, from the ledger: the status may not have what was logged a moment ago."""
         settle(start.current())
         assets = {}
@@ -94,6 +94,6 @@ class Artifacts(ArtifactRepository):  # type: ignore[misc]
         return assets
 
 
-def _path(store: str, asset: Dict[str, Any]) -> str:
+def _path(store: str, asset: dict[str, Any]) -> str:
     uri = asset.get("uri") or ""
     return path_of(uri) if uri.startswith("file:") else os.path.join(store, asset["sha256"] or "")

@@ -2,9 +2,10 @@
 import json
 import os
 import warnings
+from collections.abc import Generator, Iterable
 from math import inf
 from time import monotonic
-from typing import Any, Dict, Generator, Iterable, List, Optional, Tuple, Union
+from typing import Any
 
 from ._base.texts import as_native
 from ._logger.ended_runs import wait_until_readable
@@ -22,8 +23,8 @@ from ._reader.run_list import PackedRuns
 from ._reader.steps import step_options
 from ._reader.table import Table
 
-Path = Union[str, "os.PathLike[str]"]
-Metrics = Union[str, Iterable[str]]
+Path = str | os.PathLike[str]
+Metrics = str | Iterable[str]
 """A name, a glob (`*` matches any characters), or several of them."""
 
 STATUS_FRESH_S = 1.0
@@ -50,7 +51,7 @@ class RunReader:
     """
 
     def __init__(
-        self, status: Dict[str, Any], read_at: float, listed: Optional[Tuple[PackedRuns, int]] = None
+        self, status: dict[str, Any], read_at: float, listed: tuple[PackedRuns, int] | None = None
     ) -> None:
         self._listed = listed
         self.id: str = status["run"]
@@ -59,7 +60,7 @@ class RunReader:
         self._read_at = read_at
 
     @property
-    def status(self) -> Dict[str, Any]:
+    def status(self) -> dict[str, Any]:
         """The output of `rankzero status --json`, with `state`, `status`, `ranks`, `failed` and more."""
         if monotonic() - self._read_at > STATUS_FRESH_S:
             self._status = ask_json(["--what", "status", "--", self.dir])
@@ -67,17 +68,17 @@ class RunReader:
         return self._status
 
     @property
-    def params(self) -> Dict[str, Any]:
+    def params(self) -> dict[str, Any]:
         """The hyperparameters. Where ranks disagree, the most common value; `status["params"]` has all."""
         return {each["key"]: each["value"] for each in self.status["params"]}
 
     @property
-    def metrics(self) -> List[str]:
+    def metrics(self) -> list[str]:
         """The names of the metrics."""
         return list(dict.fromkeys(each["metric"] for each in self.status["metrics"]))
 
     @property
-    def summary(self) -> Dict[str, Any]:
+    def summary(self) -> dict[str, Any]:
         """The last value of each metric, and what was assigned to `run.summary`, which takes precedence.
 
         If several roles log one name, the later ones appear as `<metric>/role/<role>`.
@@ -87,7 +88,7 @@ class RunReader:
         return {**last, **{each["key"]: each["value"] for each in status.get("summary", ())}}
 
     @property
-    def findings(self) -> List[Finding]:
+    def findings(self) -> list[Finding]:
         """Diagnosed problems and alerts, oldest first.
 
         Each is a dict with `id`, `kind`, `level`, `ranks` (the culprits), `step`, `message` and `at` (Unix
@@ -96,16 +97,16 @@ class RunReader:
         return list(self.status.get("findings") or [])
 
     @property
-    def goodput(self) -> Optional[Dict[str, Any]]:
+    def goodput(self) -> dict[str, Any] | None:
         """The share of wall time in useful steps, and where the rest went. None where it cannot be known.
 
         A dict with `share` (0 to 1), `wallMs`, `usefulMs`, `lostMs` by cause, `restarts` and `repeatedSteps`.
         """
-        goodput: Optional[Dict[str, Any]] = self.status.get("goodput")
+        goodput: dict[str, Any] | None = self.status.get("goodput")
         return goodput
 
     @property
-    def name(self) -> Optional[str]:
+    def name(self) -> str | None:
         """The name of the run, or None if it has none."""
         name: str = self.status["name"]
         return None if name in ("", self.id) else name
@@ -116,22 +117,22 @@ class RunReader:
         return bool(self.status.get("archived"))
 
     @property
-    def group(self) -> Optional[str]:
+    def group(self) -> str | None:
         """The group of the run, such as a sweep."""
         return self.status.get("group")
 
     @property
-    def notes(self) -> Optional[str]:
+    def notes(self) -> str | None:
         """The description of the run."""
         return self.status.get("notes")
 
     @property
-    def tags(self) -> List[str]:
+    def tags(self) -> list[str]:
         """The tags of the run."""
         return list(self.status.get("tags") or [])
 
     @property
-    def assets(self) -> List[Dict[str, Any]]:
+    def assets(self) -> list[dict[str, Any]]:
         """All assets, oldest first.
 
         Each has `name`, `type`, `step`, `size` in bytes, `sha256`, `uri` (for a reference), the `host` and
@@ -149,13 +150,13 @@ class RunReader:
             assets = [{key: one[key] for key in one if key not in hidden} for one in stored]
         return [{**asset, "path": self._path_of(asset["sha256"])} for asset in assets]
 
-    def _path_of(self, sha256: Optional[str]) -> Optional[str]:
+    def _path_of(self, sha256: str | None) -> str | None:
         path = os.path.join(os.path.dirname(self.dir), ".assets", sha256 or "")
         return path if sha256 and os.path.exists(path) else None
 
     def rows(
-        self, metric: Optional[Metrics] = None, role: Optional[str] = None, by: Optional[str] = None,
-        steps: Optional[Tuple[Optional[int], Optional[int]]] = None, samples: Optional[int] = None,
+        self, metric: Metrics | None = None, role: str | None = None, by: str | None = None,
+        steps: tuple[int | None, int | None] | None = None, samples: int | None = None,
         x: bool = False,
     ) -> Table:
         """Returns one row of statistics over ranks per metric, role and step, sorted by these.
@@ -178,8 +179,8 @@ class RunReader:
         return ask_table(["--what", "rows", *options, "--", self.dir])
 
     def points(
-        self, metric: Optional[Metrics] = None, rank: Optional[int] = None, role: Optional[str] = None,
-        steps: Optional[Tuple[Optional[int], Optional[int]]] = None, samples: Optional[int] = None,
+        self, metric: Metrics | None = None, rank: int | None = None, role: str | None = None,
+        steps: tuple[int | None, int | None] | None = None, samples: int | None = None,
         x: bool = False,
     ) -> Table:
         """Returns the values of individual ranks, sorted by metric, role, step and rank.
@@ -200,8 +201,8 @@ class RunReader:
                           *step_options(steps, samples), *_with_x(x), "--", self.dir])
 
     def follow(
-        self, metrics: Optional[Metrics] = None, cursor: Optional[str] = None
-    ) -> Generator[Dict[str, Any], None, None]:
+        self, metrics: Metrics | None = None, cursor: str | None = None
+    ) -> Generator[dict[str, Any], None, None]:
         """Yields the run's events until it ends: dicts whose `type` is `row`, `rewind`, `finding` or `end`.
 
         Args:
@@ -214,7 +215,7 @@ class RunReader:
         after = [] if cursor is None else ["--cursor=%s" % cursor]
         return events_of([*_options(metrics), *after, "--", self.dir])
 
-    def texts(self, rank: Optional[int] = None, role: Optional[str] = None) -> Table:
+    def texts(self, rank: int | None = None, role: str | None = None) -> Table:
         """Returns the logged lines of text in order of arrival. The column `time` is when they were logged.
 
         Args:
@@ -223,7 +224,7 @@ class RunReader:
         """
         return ask_table(["--what", "texts", *_of_rank(rank), *_of_role(role), "--", self.dir])
 
-    def histograms(self, name: Optional[Metrics] = None) -> List[Histogram]:
+    def histograms(self, name: Metrics | None = None) -> list[Histogram]:
         """Returns one histogram per name and step, merged over ranks and sorted by both.
 
         Args:
@@ -232,7 +233,7 @@ class RunReader:
         return [Histogram(**each) for each in ask_each(
             ["--what", "histograms", *_options(name), "--", self.dir])]
 
-    def confusions(self, name: Optional[Metrics] = None) -> List[Confusion]:
+    def confusions(self, name: Metrics | None = None) -> list[Confusion]:
         """Returns one confusion matrix per name and step, merged over ranks and sorted by both.
 
         Args:
@@ -241,7 +242,7 @@ class RunReader:
         return [Confusion(**each) for each in ask_each(
             ["--what", "confusions", *_options(name), "--", self.dir])]
 
-    def table(self, name: str, step: Optional[int] = None) -> Table:
+    def table(self, name: str, step: int | None = None) -> Table:
         """Returns a logged table. Columns that hold only numbers are converted, and empty cells are None.
 
         If ranks logged different tables at the step, it returns the rows of all, in rank order. It omits a
@@ -300,7 +301,7 @@ class RunReader:
         """
         self._change(["rm", "--yes"])
 
-    def _change(self, command: List[str], *values: str) -> None:
+    def _change(self, command: list[str], *values: str) -> None:
         change(command, self.dir, *values)
         self._read_at = -inf
 
@@ -312,7 +313,7 @@ class RunReader:
         return facts + charts_html(self.dir)
 
 
-class Runs(List[RunReader]):
+class Runs(list[RunReader]):
     """A list of `RunReader`. `runs()` returns it."""
 
     def __getitem__(self, index: Any) -> Any:
@@ -327,7 +328,7 @@ class Runs(List[RunReader]):
         return Runs(self)
 
     @property
-    def _summaries(self) -> List[Dict[str, Any]]:
+    def _summaries(self) -> list[dict[str, Any]]:
         """A reader from `read()` is looked up in the list of its directory."""
         parents = {os.path.dirname(run.dir) for run in self if run._listed is None}
         found = {run.dir: run._listed for parent in parents for run in list_runs(parent, archived=True)}
@@ -335,8 +336,8 @@ class Runs(List[RunReader]):
         return [packed.summaries()[at] for packed, at in filter(None, places)]
 
     def rows(
-        self, metric: Optional[Metrics] = None, role: Optional[str] = None, by: Optional[str] = None,
-        steps: Optional[Tuple[Optional[int], Optional[int]]] = None, samples: Optional[int] = None,
+        self, metric: Metrics | None = None, role: str | None = None, by: str | None = None,
+        steps: tuple[int | None, int | None] | None = None, samples: int | None = None,
         x: bool = False,
     ) -> Table:
         """Returns the rows of all these runs in one table, run by run. Its column `run` is the run ID.
@@ -380,7 +381,7 @@ class Runs(List[RunReader]):
         return library("polars").DataFrame(rows, infer_schema_length=None, strict=False)
 
 
-def _facts(summary: Dict[str, Any]) -> Dict[str, Any]:
+def _facts(summary: dict[str, Any]) -> dict[str, Any]:
     facts = {name: summary[name] for name in OF_A_RUN}
     for section in ("params", "summary"):
         facts.update(_flattened(section, summary.get(section, {})))
@@ -392,9 +393,9 @@ def _facts(summary: Dict[str, Any]) -> Dict[str, Any]:
     return facts
 
 
-def _flattened(prefix: str, values: Dict[str, Any]) -> Dict[str, Any]:
+def _flattened(prefix: str, values: dict[str, Any]) -> dict[str, Any]:
     """One column per value at any depth. A name that contains a dot wins over a nested value of that path."""
-    columns: Dict[str, Any] = {}
+    columns: dict[str, Any] = {}
     for name, value in values.items():
         column = "%s.%s" % (prefix, name)
         # A list or an object could be neither grouped nor sorted.
@@ -405,45 +406,45 @@ def _flattened(prefix: str, values: Dict[str, Any]) -> Dict[str, Any]:
     return columns
 
 
-def _shown(status: Dict[str, Any]) -> List[Tuple[str, Any]]:
+def _shown(status: dict[str, Any]) -> list[tuple[str, Any]]:
     how = status["state"] if status["status"] is None else "%s, %s" % (status["state"], status["status"])
     known = [("run", status["run"]), *((name, status.get(name)) for name in ("project", "name", "group"))]
     return [*((name, text) for name, text in known if text), ("ranks", status["ranks"]), ("state", how)]
 
 
-def _last_of(status: Dict[str, Any]) -> List[Tuple[str, Any]]:
-    last: Dict[str, Any] = {}
+def _last_of(status: dict[str, Any]) -> list[tuple[str, Any]]:
+    last: dict[str, Any] = {}
     for each in status["metrics"]:
         name = each["metric"]
         last["%s/role/%s" % (name, each.get("role")) if name in last else name] = each["value"]
     return list(last.items())
 
 
-def _in_a_cell(values: List[Tuple[str, Any]]) -> str:
+def _in_a_cell(values: list[tuple[str, Any]]) -> str:
     return ", ".join("%s %s" % each for each in last_values(values))
 
 
 def _row_options(
-    metric: Optional[Metrics], role: Optional[str], by: Optional[str],
-    steps: Optional[Tuple[Optional[int], Optional[int]]], samples: Optional[int], x: bool,
-) -> List[str]:
+    metric: Metrics | None, role: str | None, by: str | None,
+    steps: tuple[int | None, int | None] | None, samples: int | None, x: bool,
+) -> list[str]:
     split = [] if by is None else ["--by=%s" % as_native(by)]
     return [*_options(metric), *_of_role(role), *split, *step_options(steps, samples), *_with_x(x)]
 
 
-def _with_x(x: bool) -> List[str]:
+def _with_x(x: bool) -> list[str]:
     return ["--with-x"] if x else []
 
 
-def _of_rank(rank: Optional[int]) -> List[str]:
+def _of_rank(rank: int | None) -> list[str]:
     return [] if rank is None else ["--rank=%d" % rank]
 
 
-def _of_role(role: Optional[str]) -> List[str]:
+def _of_role(role: str | None) -> list[str]:
     return [] if role is None else ["--role=%s" % as_native(role)]
 
 
-def _options(metric: Optional[Metrics]) -> List[str]:
+def _options(metric: Metrics | None) -> list[str]:
     if metric is None:
         return []
     # Without any it would be all; no metric has an empty name.
@@ -451,7 +452,7 @@ def _options(metric: Optional[Metrics]) -> List[str]:
     return ["--metric=%s" % as_native(each) for each in metrics]
 
 
-def read_run(run: Path, dir: Optional[Path], wait: bool = False) -> RunReader:
+def read_run(run: Path, dir: Path | None, wait: bool = False) -> RunReader:
     wait_until_readable()
     wait_until_created(os.fspath(run))
     options = ["--brief", "--wait"] if wait else ["--brief"]
@@ -460,10 +461,10 @@ def read_run(run: Path, dir: Optional[Path], wait: bool = False) -> RunReader:
 
 
 def list_runs(
-    dir: Optional[Path],
-    filter: Optional[str] = None,
-    sort: Optional[str] = None,
-    limit: Optional[int] = None,
+    dir: Path | None,
+    filter: str | None = None,
+    sort: str | None = None,
+    limit: int | None = None,
     archived: bool = True,
 ) -> Runs:
     wait_until_readable()
@@ -475,5 +476,5 @@ def list_runs(
     return Runs(RunReader(summary, -inf, (packed, at)) for at, summary in enumerate(packed.runs))
 
 
-def _below(dir: Optional[Path]) -> List[str]:
+def _below(dir: Path | None) -> list[str]:
     return [] if dir is None else ["--dir", os.path.expanduser(os.fspath(dir))]

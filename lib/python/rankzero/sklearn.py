@@ -6,7 +6,8 @@ logged by `run.params(model.get_params())` and `run.log({'accuracy': model.score
 A search logs its results when it has them all: its workers get copies of the callback, which log nothing.
 """
 
-from typing import Any, Mapping, Optional
+from collections.abc import Mapping
+from typing import Any
 
 from ._logger import trainings
 from .types import Run
@@ -25,7 +26,7 @@ class RankzeroCallback:
         **init: Arguments for `rankzero.init()`, such as `project` and `name`.
     """
 
-    def __init__(self, depth: Optional[int] = None, **init: Any) -> None:
+    def __init__(self, depth: int | None = None, **init: Any) -> None:
         self.max_propagation_depth = depth
         self._init = init
 

@@ -5,10 +5,11 @@ such as the loss, is logged once; the time of a step, by every rank.
 """
 
 import sys
+from collections.abc import Callable, Mapping
 from functools import partial
 from itertools import chain, count
 from time import perf_counter
-from typing import Any, Callable, Dict, Mapping, Optional, Set, Tuple
+from typing import Any
 from weakref import WeakKeyDictionary, ref
 
 from transformers import TrainerCallback
@@ -25,7 +26,7 @@ __all__ = ["RankzeroCallback"]
 LAST = ("train_runtime", "train_samples_per_second", "train_steps_per_second", "total_flos", "train_loss")
 """Of the whole training: facts, and no curves."""
 
-_evaluated: "WeakKeyDictionary[Run, Set[Tuple[str, int]]]" = WeakKeyDictionary()
+_evaluated: "WeakKeyDictionary[Run, set[tuple[str, int]]]" = WeakKeyDictionary()
 """The names and steps of each run's evaluations."""
 
 
@@ -48,25 +49,25 @@ class RankzeroCallback(TrainerCallback):  # type: ignore[misc]
     _is_saved = False
     """The step of the stop has its checkpoint."""
     _has_raised_limit = False
-    _epoch_step: Optional[int] = None
+    _epoch_step: int | None = None
     """The last step with a `train/epoch`. The trainer repeats the epoch in every log of a step."""
 
     def __init__(self, *, save_and_stop: bool = False, **init: Any) -> None:
         self._save_and_stop = save_and_stop
         self._init = init
-        self._run: Optional[Run] = None
+        self._run: Run | None = None
         self._begun = 0.0
-        self._checkpoints: Optional[TrainerCheckpoints] = None
+        self._checkpoints: TrainerCheckpoints | None = None
         self._is_training = False
         self._model: Callable[[], Any] = _nothing
-        self._early: Optional[DeferredRun] = None
+        self._early: DeferredRun | None = None
         """Takes the evaluations that may precede a training, while the open run holds another."""
         self._early_model: Callable[[], Any] = _nothing
         self._search: Callable[[], Any] = _nothing
-        self._search_start: Optional[Mapping[str, str]] = None
+        self._search_start: Mapping[str, str] | None = None
         """The state before the first step of the search for a batch size."""
 
-    def __getstate__(self) -> Dict[str, Any]:
+    def __getstate__(self) -> dict[str, Any]:
         weak = dict.fromkeys(("_model", "_early_model", "_search"), _nothing)
         return {**vars(self), **weak, "_early": None}
 
@@ -129,7 +130,7 @@ class RankzeroCallback(TrainerCallback):  # type: ignore[misc]
         self._is_stopping = self._has_raised_limit = False
 
     def on_log(
-        self, args: Any, state: Any, control: Any, logs: Optional[Mapping[str, Any]] = None, **more: Any
+        self, args: Any, state: Any, control: Any, logs: Mapping[str, Any] | None = None, **more: Any
     ) -> None:
         if self._is_stopping and logs and "train_runtime" in logs:
             self._keep_last_checkpoint(args)
@@ -159,13 +160,13 @@ class RankzeroCallback(TrainerCallback):  # type: ignore[misc]
             self._early, self._early_model = run, _weak(model)
         return run
 
-    def _early_for(self, model: Any) -> Optional[DeferredRun]:
+    def _early_for(self, model: Any) -> DeferredRun | None:
         """A reused callback may have evaluated another model, which then was the trained one."""
         if self._early is not None and self._run is not None and self._early_model() is not model:
             self._early.settle()
         return self._early if self._early is not None and self._early.is_open else None
 
-    def _options(self, args: Any, state: Any) -> Dict[str, Any]:
+    def _options(self, args: Any, state: Any) -> dict[str, Any]:
         name = getattr(state, "trial_name", None) or getattr(args, "run_name", None)
         return {"name": name, **self._init}
 
@@ -178,7 +179,7 @@ def _weak(value: Any) -> Callable[[], Any]:
     return _nothing if value is None else ref(value)
 
 
-def _settings(args: Any, model: Any) -> Dict[str, Any]:
+def _settings(args: Any, model: Any) -> dict[str, Any]:
     """`to_sanitized_dict()` adds the batch sizes, but turns `None`, lists and dicts into text."""
     settings = {**args.to_sanitized_dict(), **args.to_dict()}
     try:
@@ -198,7 +199,7 @@ def _batch_size_search() -> Any:
     return None if frame is None else frame.f_locals.get("inner_training_loop")
 
 
-def _log(values: Dict[str, Any], step: int, is_outside_training: bool, validates: bool, run: Run) -> None:
+def _log(values: dict[str, Any], step: int, is_outside_training: bool, validates: bool, run: Run) -> None:
     """An evaluation outside the training loop gets other names where it would replace a value."""
     known = _evaluated.setdefault(run, set())
     if isinstance(run, StandbyRun):

@@ -9,9 +9,10 @@ import os
 import sys
 import threading
 import time
+from collections.abc import Mapping, Sequence
 from html import escape
 from types import SimpleNamespace
-from typing import Any, List, Mapping, Optional, Sequence, Tuple
+from typing import Any, Optional
 
 from ._compat.destinations import owner_of
 from ._compat.shims import missing, say_once
@@ -44,7 +45,7 @@ summary: Any = {}
 plot = Plot()
 termerror = termlog = termwarn
 
-_unfinished: List["Run"] = []
+_unfinished: list["Run"] = []
 """Oldest first. Runs of `reinit="create_new"` are here, but do not become `run`."""
 
 
@@ -67,7 +68,7 @@ class Run(Files):
         self.job_type: str = setting_of("job_type", given, settings, os.environ) or ""
         self.project: str = session.described["project"] or dict(session.run._named).get("project", "default")
         self.group: str = session.described["group"] or ""
-        self.notes: Optional[str] = session.described["notes"]
+        self.notes: str | None = session.described["notes"]
         self.sweep_id = session.sweep_id
         self.start_time = time.time()
         self.starting_step = session.starting_step
@@ -107,7 +108,7 @@ class Run(Files):
         return isinstance(self._ours, SilentRun)
 
     @property
-    def tags(self) -> Tuple[str, ...]:
+    def tags(self) -> tuple[str, ...]:
         return tuple(self._described["tags"])
 
     @tags.setter
@@ -166,11 +167,11 @@ class Run(Files):
         return self.project
 
     def log(
-        self, data: Mapping[str, Any], step: Optional[int] = None, commit: Optional[bool] = None, **_: Any
+        self, data: Mapping[str, Any], step: int | None = None, commit: bool | None = None, **_: Any
     ) -> None:
         self._session.log(data, step, commit)
 
-    def finish(self, exit_code: Optional[int] = None, **_: Any) -> None:
+    def finish(self, exit_code: int | None = None, **_: Any) -> None:
         self._finish(exit_code, None)
 
     def define_metric(
@@ -179,9 +180,9 @@ class Run(Files):
         step_metric: Any = None,
         step_sync: Any = None,
         hidden: Any = None,
-        summary: Optional[str] = None,
-        goal: Optional[str] = None,
-        overwrite: Optional[bool] = None,
+        summary: str | None = None,
+        goal: str | None = None,
+        overwrite: bool | None = None,
         **_: Any,
     ) -> Metric:
         return self._session.define_metric(name, step_metric, summary, goal, overwrite)
@@ -209,7 +210,7 @@ class Run(Files):
     def _label(self, *_: Any, **__: Any) -> None:
         """Frameworks identify themselves with it."""
 
-    def _finish(self, exit_code: Optional[int], error: Optional[BaseException]) -> None:
+    def _finish(self, exit_code: int | None, error: BaseException | None) -> None:
         global run
         self._session.finish(exit_code, error)
         if self in _unfinished:
@@ -248,7 +249,7 @@ def _in_notebook() -> bool:
     return get_ipython is not None and get_ipython() is not None
 
 
-def _is_forked_trial(name: Optional[str], config: Any) -> bool:
+def _is_forked_trial(name: str | None, config: Any) -> bool:
     """A forked child has a copy of its parent's run, which it keeps unless it describes another."""
     last = _unfinished[-1]
     if last._session._pid == os.getpid():
@@ -261,22 +262,22 @@ def _is_forked_trial(name: Optional[str], config: Any) -> bool:
 
 def init(
     entity: Any = None,
-    project: Optional[str] = None,
+    project: str | None = None,
     dir: Any = None,
-    id: Optional[str] = None,
-    name: Optional[str] = None,
-    notes: Optional[str] = None,
-    tags: Optional[Sequence[str]] = None,
+    id: str | None = None,
+    name: str | None = None,
+    notes: str | None = None,
+    tags: Sequence[str] | None = None,
     config: Any = None,
     *_: Any,
-    group: Optional[str] = None,
+    group: str | None = None,
     sync_tensorboard: bool = False,
     reinit: Any = None,
-    mode: Optional[str] = None,
+    mode: str | None = None,
     settings: Any = None,
     resume: Any = None,
-    resume_from: Optional[str] = None,
-    fork_from: Optional[str] = None,
+    resume_from: str | None = None,
+    fork_from: str | None = None,
     _is_mirror: bool = False,
     **more: Any,
 ) -> Run:
@@ -307,20 +308,20 @@ def init(
 
 
 def agent(
-    sweep_id: str, function: Any = None, entity: Any = None, project: Optional[str] = None,
-    count: Optional[int] = None, *_: Any, **__: Any,
+    sweep_id: str, function: Any = None, entity: Any = None, project: str | None = None,
+    count: int | None = None, *_: Any, **__: Any,
 ) -> None:
     """Each trial is a run of its own."""
     run_agent(sweep_id, function, count, teardown, project)
 
 
-def log(data: Mapping[str, Any], step: Optional[int] = None, commit: Optional[bool] = None, **_: Any) -> None:
+def log(data: Mapping[str, Any], step: int | None = None, commit: bool | None = None, **_: Any) -> None:
     if run is None:
         return say_once("wandb", "log()", "no run is active, so nothing is recorded: call wandb.init() first")
     run._session.log(data, step, commit)
 
 
-def finish(exit_code: Optional[int] = None, **_: Any) -> None:
+def finish(exit_code: int | None = None, **_: Any) -> None:
     if run is not None:
         run.finish(exit_code)
 
@@ -339,7 +340,7 @@ def restore(
     return restore(None, name, run_path, replace, root or ".")
 
 
-def teardown(exit_code: Optional[int] = None) -> None:
+def teardown(exit_code: int | None = None) -> None:
     """Finishes all runs of this process."""
     for each in _unfinished[::-1]:
         each.finish(exit_code)

@@ -1,7 +1,8 @@
 """XGBoost: `xgb.train(…, callbacks=[RankzeroCallback()])`, also for its scikit-learn classes."""
 
 import json
-from typing import Any, Dict, Mapping, Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 import xgboost
 
@@ -39,7 +40,7 @@ class RankzeroCallback(xgboost.callback.TrainingCallback):  # type: ignore[misc]
         self, model: Any, epoch: int, evals_log: Mapping[str, Mapping[str, Sequence[Any]]]
     ) -> bool:
         """All workers have the same values, which are those of all data: one of them logs."""
-        values: Dict[str, Any] = {}
+        values: dict[str, Any] = {}
         for data, metrics in evals_log.items():
             for metric, series in metrics.items():
                 last = series[-1]
@@ -50,7 +51,7 @@ class RankzeroCallback(xgboost.callback.TrainingCallback):  # type: ignore[misc]
         return False
 
 
-def _params_of(model: Any) -> Dict[str, Any]:
+def _params_of(model: Any) -> dict[str, Any]:
     """Objective, learning rate, depth …: what was given, and what XGBoost takes where nothing was."""
     learner = json.loads(model.save_config())["learner"]
     trees = learner.get("gradient_booster", {}).get("tree_train_param", {})

@@ -186,7 +186,10 @@ def install():
             report("probe", error)
 
 
-if sys.version_info >= (3, 8) and (__name__ == COPY or COPY not in sys.modules):
-    install()
+if __name__ == COPY or COPY not in sys.modules:
+    if sys.version_info >= (3, 11):  # noqa: UP036
+        install()
+    elif sys.version_info >= (3,) and os.environ.get("RANKZERO_TAKE"):
+        report("--take", RuntimeError("rankzero needs Python 3.11 or newer"))
 if __name__ != COPY:
     go_on()

@@ -1,6 +1,5 @@
 /** Buckets computed from records: for steps that the pyramid does not hold, and to build it. */
 import type { Ledger } from '../../ledger/index.ts'
-import { groupBy } from '../../state/group-by.ts'
 import type { Family, Metric } from '../../state/model.ts'
 import { concat, lengthOf, NO_BUCKETS, widen, widthFor, within, type Buckets } from './core-buckets.ts'
 import { countedIn, orderOf, winnersOf } from '../core-order.ts'
@@ -80,7 +79,9 @@ export function* fill(
   { bytesMax, sealedOnly = false }: FillOptions,
 ): Generator<void, void> {
   // Grouping by length keeps one long range from dragging all other metrics through the whole run.
-  const byLength = groupBy(folds, ({ wanted: [first, last] }) => Math.floor(Math.log2(last - first + 1) / 3))
+  const byLength = Map.groupBy(folds, ({ wanted: [first, last] }) =>
+    Math.floor(Math.log2(last - first + 1) / 3),
+  )
   for (const similar of byLength.values()) {
     for (const span of union(similar.map(({ wanted }) => wanted))) {
       const inSpan = similar.filter(({ wanted }) => overlaps([span], wanted))
@@ -89,7 +90,7 @@ export function* fill(
       for (let from = first; from <= last && from < Infinity;) {
         const collector = new Collector(metrics, history.members, { from, to: last + 1, bytesMax })
         yield* collect(ledger, history, collector)
-        for (const [family, its] of groupBy(inSpan, ({ metric }) => metric.family)) {
+        for (const [family, its] of Map.groupBy(inSpan, ({ metric }) => metric.family)) {
           yield* fillFamily(history, family, its, collector, sealedOnly)
         }
         from = collector.upTo

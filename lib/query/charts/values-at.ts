@@ -1,6 +1,5 @@
 /** The latest merged value of a metric at given steps. It keeps only the records just before each step. */
 import type { Ledger } from '../../ledger/index.ts'
-import { groupBy } from '../../state/group-by.ts'
 import type { Metric } from '../../state/model.ts'
 import { countedIn, orderOf, winnersOf } from '../core-order.ts'
 import { lastAtMost, union, type StepRange } from '../core-ranges.ts'
@@ -34,7 +33,7 @@ export function* readValuesAt(
   for (let [left, factor] = [lookups, 1]; left.length > 0; factor *= WIDENING) {
     const startOf = ({ step, floor, reach }: Lookup): number => Math.max(floor, step - reach * factor)
     const ranges = union(left.map((one): StepRange => [startOf(one), one.step]))
-    const byMetric = groupBy(left, ({ metric }) => metric)
+    const byMetric = Map.groupBy(left, ({ metric }) => metric)
     for (let from = 0; from < Infinity;) {
       const options = { from, ranges, bytesMax: OVERVIEW_BYTES_MAX }
       const collector = new Collector([...byMetric.keys()], history.members, options)

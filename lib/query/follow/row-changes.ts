@@ -6,7 +6,6 @@ import { isDeepStrictEqual } from 'node:util'
 import { greatest, least } from '../../base/extremes.ts'
 import type { Ledger } from '../../ledger/index.ts'
 import type { Row } from '../../record/row.ts'
-import { groupBy } from '../../state/group-by.ts'
 import { familiesOf } from '../../state/metric-ranges.ts'
 import type { Family, Metric } from '../../state/model.ts'
 import type { SealBody } from '../../state/types.ts'
@@ -49,7 +48,7 @@ export class RowChanges {
     this.#marks = marksOf(before)
     const changed = changesSince(ledger, before.pos === 0 ? null : this.#marks, after)
     const closed = this.#closedSteps()
-    const families = groupBy(wantedOf(after, { metric }), ({ family }) => family)
+    const families = Map.groupBy(wantedOf(after, { metric }), ({ family }) => family)
     this.#candidates = [...families].map(([family, metrics]) => {
       // Rows of system metrics close with the run.
       const isAll = after.systems.families.has(family) && before.ended !== after.ended
@@ -147,7 +146,7 @@ export class RowChanges {
 
   #read(history: History, candidates: readonly Candidates[]): Rows {
     const rows: Rows = new Map()
-    for (const alike of groupBy(candidates, ({ steps }) => steps.join()).values()) {
+    for (const alike of Map.groupBy(candidates, ({ steps }) => steps.join()).values()) {
       const names = new Set(alike.flatMap(({ metrics }) => metrics.map(nameOfMetric)))
       const isWanted = (metric: Metric): boolean => names.has(nameOfMetric(metric))
       const last = history === this.#before ? greatest(alike.map((one) => one.lastOld ?? Infinity)) : Infinity

@@ -1,7 +1,6 @@
 /** Cuts at loaded states: it keeps what any of their checkpoints keeps. */
 import { greatest } from '../../base/extremes.ts'
 import { parseState, stateId, type RunState } from '../../record/run-state.ts'
-import { groupBy } from '../../state/group-by.ts'
 import { precedes } from '../../state/membership/launches.ts'
 import { firstOf, isOver, launchOf } from '../../state/model.ts'
 import type { Launch, Member, Rewind, Stretch } from '../../state/model.ts'
@@ -53,7 +52,7 @@ export function* cutAtStates(
       return (one) => isKept(one) && !undone.some((other) => discards(other, one.member, one.seq))
     })
   const named = yield* readNamed(scope, Math.min(first.from, firstPosOf([first.launch])))
-  const discarded = [...groupBy(named, ({ name }) => name).values()].flatMap((all) => {
+  const discarded = [...Map.groupBy(named, ({ name }) => name).values()].flatMap((all) => {
     const tests = recordsOf(all)
     return all.filter((one) => !tests.some((isKept) => isKept(one)))
   })

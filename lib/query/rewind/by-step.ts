@@ -3,7 +3,6 @@
  * The rule is in state/rewinds/axes.ts and docs/guide/resume.md.
  */
 import { greatest } from '../../base/extremes.ts'
-import { groupBy } from '../../state/group-by.ts'
 import { firstOf, launchOf, type Family, type Launch, type Stretch } from '../../state/model.ts'
 import { ANY_PASS, axesOf, axisOf, endsWith, shareRank, type Axis } from '../../state/rewinds/axes.ts'
 import type { Cut } from '../../state/types.ts'
@@ -19,7 +18,7 @@ export interface StepCut extends Cut {
 
 /** @param last The last step that survives: `step` in a rewind, the one before it in a fork. */
 export function* cutAtStep(scope: Scope, step: number, last: number): Generator<void, StepCut> {
-  const byRole = groupBy(scope.families, ({ role }) => (scope.roles.includes(role) ? '' : role))
+  const byRole = Map.groupBy(scope.families, ({ role }) => (scope.roles.includes(role) ? '' : role))
   const { own, automatic } = axesOf(byRole.get('') ?? [], scope.limitOf)
   const axis = step === 0 ? undefined : axisOf(own, step, scope.limitOf)
   const from = axis === undefined ? 1 : firstPosOf(launchesFrom(scope, axis, last))
@@ -126,7 +125,7 @@ function namesOffAxis(named: readonly Named[], axis: Axis, last: number): Set<st
       )
     return top > axis.reach + 1 || (top <= last && !endsWith(axis, { top, reach }))
   }
-  return new Set([...groupBy(named, ({ name }) => name)].filter(isOffAxis).map(([name]) => name))
+  return new Set([...Map.groupBy(named, ({ name }) => name)].filter(isOffAxis).map(([name]) => name))
 }
 
 /** The highest step of another axis that survives. */

@@ -4,7 +4,6 @@ import { greatest } from '../../base/extremes.ts'
 import { entriesWith, payloadTopic } from '../../derived/positions.ts'
 import { Kind, type Bodies } from '../../record/index.ts'
 import { parseState, stateId, STATE_INSTANCE_CHARS, type RunState } from '../../record/run-state.ts'
-import { groupBy } from '../../state/group-by.ts'
 import { isAccepted } from '../../state/membership/members.ts'
 import { launchOf, nameOf, type Launch, type Member, type Rewind } from '../../state/model.ts'
 import { jsonOf } from '../../state/payload.ts'
@@ -31,7 +30,7 @@ export function* findCheckpoints(
   const earlierOf = ({ member, time }: Mark): Rewind[] =>
     scope.earlier.filter((rewind) => !comesAfter(rewind, { launch: launchOf(member), time }))
   const checkpoints: Checkpoint[] = []
-  for (const own of groupBy(
+  for (const own of Map.groupBy(
     loaded,
     (one) => `${launchOf(one.member).order} ${earlierOf(one).length}`,
   ).values()) {

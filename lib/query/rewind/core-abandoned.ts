@@ -4,7 +4,6 @@
  * The version that holds a state is logged after that state, and an asynchronous save logs it after further
  * steps too. A version's step may also count something else than the metrics do. When in doubt, it is kept.
  */
-import { groupBy } from '../../state/group-by.ts'
 import type { Moment } from '../../state/metadata/saved-steps.ts'
 import { compare } from '../core-step-metrics.ts'
 
@@ -39,7 +38,7 @@ const isNamedAfter = ({ step }: ArtifactCall, nextStep: number): boolean =>
   step === nextStep || step === nextStep - 1
 
 const byProcessAndName = (calls: readonly ArtifactCall[]): Iterable<ArtifactCall[]> =>
-  groupBy(calls, ({ member, name }) => `${member.index} ${name}`).values()
+  Map.groupBy(calls, ({ member, name }) => `${member.index} ${name}`).values()
 
 /** @param calls Those that followed the state before any rewind did, in order. */
 export function judgeAfterState(calls: readonly ArtifactCall[], after: AfterState): Verdict {

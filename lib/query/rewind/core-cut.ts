@@ -1,6 +1,5 @@
 /** Builds the body of a `cut` note, and says what it discards. Pure. */
 import { plural } from '../../base/core-count.ts'
-import { groupBy } from '../../state/group-by.ts'
 import { rangesOf } from '../../state/metric-ranges.ts'
 import { firstOf, launchOf } from '../../state/model.ts'
 import type { Family, Launch, Member, Rewind, Stretch } from '../../state/model.ts'
@@ -33,7 +32,7 @@ export function cutOf(
   discarded: readonly Named[],
 ): Omit<Cut, 'step'> {
   const isListed = ({ member }: { member: Member }): boolean => !later.includes(launchOf(member))
-  const records = [...groupBy(discarded.filter(isListed), ({ member }) => member.index)]
+  const records = [...Map.groupBy(discarded.filter(isListed), ({ member }) => member.index)]
   return {
     timed: timed.map((family) => {
       const limitOf = limitsOf(family)
@@ -86,7 +85,7 @@ export function discardedBy(scope: Scope, rewind: Rewind): Pick<Cut, 'points' | 
     points += family.metrics.length * stretch.steps.countBetween(kept, had)
   }
   const byRange = [
-    ...groupBy(ranges, ([, [first, last]]) =>
+    ...Map.groupBy(ranges, ([, [first, last]]) =>
       first === last ? `step ${first}` : `steps ${first} to ${last}`,
     ),
   ]

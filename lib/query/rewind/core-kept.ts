@@ -1,7 +1,6 @@
 /** The rule for one checkpoint (docs/contributing/merging.md#rewinds). When in doubt, it keeps. Pure. */
 import { greatest, least } from '../../base/extremes.ts'
 import type { Bodies } from '../../record/index.ts'
-import { groupBy } from '../../state/group-by.ts'
 import {
   nameOf,
   type Family,
@@ -135,7 +134,7 @@ export function highestStepsOf(
 
 /** The last step that it keeps of each stretch of a family. */
 export function keptSteps(reading: Reading, timed: Timed): (stretch: Stretch) => number {
-  const byMember = groupBy(timed.stretches, ({ member }) => member)
+  const byMember = Map.groupBy(timed.stretches, ({ member }) => member)
   const savers = [...reading.savers.values()].map((mark) => ({
     ...ofSaver(reading, timed, mark, byMember.get(mark.member) ?? []),
     mark,
@@ -180,7 +179,7 @@ export function keptRecords(reading: Reading, all: readonly Named[]): (one: Name
   const { savers, saved, complete } = reading
   const stepsOf = (records: readonly Named[]): Set<number> => new Set(records.map(({ step }) => step))
   const isOfRow = ({ member, seq }: Named): boolean => isCurrent(reading, member, passOf(member, seq))
-  const byMember = groupBy(all, ({ member }) => member)
+  const byMember = Map.groupBy(all, ({ member }) => member)
   const own = [...savers.keys()].map((saver) => byMember.get(saver) ?? [])
   const last = greatest(own.map((its) => its.findLast((one) => !isNamedAfter(saved, one))?.step ?? -1))
   const later = own.map((its) => stepsOf(its.filter((one) => isNamedAfter(saved, one))))

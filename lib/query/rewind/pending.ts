@@ -1,7 +1,6 @@
 /** Finds the stored steps of a checkpoint's pending calls. Its record has the counted ones. */
 import { valueAt } from '../../base/assert.ts'
 import { Placement, placementOf } from '../../record/call-mark.ts'
-import { groupBy } from '../../state/group-by.ts'
 import type { Member } from '../../state/model.ts'
 import { isAutomaticMetric } from '../../state/rewinds/axes.ts'
 import { shapeOf } from '../../state/rows/merge.ts'
@@ -30,7 +29,7 @@ interface Waiting {
 export function* placePending(scope: Scope, marks: readonly Mark[], from: number): Generator<void> {
   const open = marks.filter(mayHaveMoved).map((mark) => ({ mark, byName: waitingAt(mark) }))
   if (open.length === 0) return
-  const byMember = groupBy(open, ({ mark }) => mark.member)
+  const byMember = Map.groupBy(open, ({ mark }) => mark.member)
   yield* batchesIn(
     scope,
     scope.ledger.entries(from),

@@ -2,7 +2,6 @@
 import { entriesWith, payloadTopic } from '../../derived/positions.ts'
 import { saidOf, useOf } from '../../record/artifact.ts'
 import { Kind } from '../../record/index.ts'
-import { groupBy } from '../../state/group-by.ts'
 import { precedes } from '../../state/membership/launches.ts'
 import { correctedTime, type Moment } from '../../state/metadata/saved-steps.ts'
 import { launchOf, type Member, type Rewind, type Shape } from '../../state/model.ts'
@@ -69,7 +68,7 @@ export function* abandonedAfterStep(scope: Scope, rewind: Rewind): Generator<voi
     const span = savedSteps.spansOf(step).find(({ last }) => last >= pos)
     return Math.min(first, Math.max(pos, span?.first ?? pos))
   }, Infinity)
-  const byMember = groupBy(discarded, ({ stretch }) => stretch.member)
+  const byMember = Map.groupBy(discarded, ({ stretch }) => stretch.member)
   const advance = yield* firstRecord(narrowed(scope, byMember), from, ({ member, seq }, shape, step) =>
     (byMember.get(member) ?? []).some(
       ({ family, stretch, kept, had }) =>

@@ -2,7 +2,6 @@
 import { greatest, least } from '../../base/extremes.ts'
 import { WARNED_METRICS_MAX } from '../../record/row-warnings.ts'
 import type { Replacement } from '../../record/run-status.ts'
-import { groupBy } from '../../state/group-by.ts'
 import type { State } from '../../state/index.ts'
 import { freshLaunchesOf } from '../../state/membership/archive-summary.ts'
 import { firstOf, type Family, type Launch } from '../../state/model.ts'
@@ -34,7 +33,7 @@ export function replacementsOf(state: State): Replacement[] {
   const overlaps = [...state.inside().metrics.families]
     .filter((family) => !isAutomatic(family))
     .flatMap((family) => [...overlapsOf(family, candidates)])
-  return [...groupBy(overlaps, ({ launch }) => launch)]
+  return [...Map.groupBy(overlaps, ({ launch }) => launch)]
     .toSorted(([a], [b]) => a.joinedAt - b.joinedAt)
     .flatMap(([{ role, order }, ofLaunch]) => {
       const all = replacedFamilies(ofLaunch)
@@ -53,7 +52,7 @@ function* overlapsOf(family: Family, candidates: ReadonlySet<Launch>): Generator
     .filter(({ launch }) => launch.kind !== 'pool')
     .toSorted((a, b) => a.launch.order - b.launch.order)
   let [first, last, isInherited] = [Infinity, -1, false]
-  for (const [launch, own] of groupBy(logged, (one) => one.launch)) {
+  for (const [launch, own] of Map.groupBy(logged, (one) => one.launch)) {
     const start = least(own.map(({ presence }) => presence.extent[0]))
     const top = greatest(own.map(({ presence }) => presence.top))
     const end = Math.min(top, limitOf(family, firstOf(launch), ANY_PASS))

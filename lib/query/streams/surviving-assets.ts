@@ -3,7 +3,6 @@ import { entriesWith, payloadTopic } from '../../derived/positions.ts'
 import type { Entry, Ledger } from '../../ledger/index.ts'
 import { isOfStep, Kind, type Asset } from '../../record/index.ts'
 import { redactDocument } from '../../record/redaction.ts'
-import { groupBy } from '../../state/group-by.ts'
 import type { State } from '../../state/index.ts'
 import { precedes } from '../../state/membership/launches.ts'
 import { comparePrecedence } from '../../state/membership/roles.ts'
@@ -66,7 +65,7 @@ export class SurvivingAssets {
     if (timeline === undefined) return []
     const isDoubtful = ({ asset, member: { launch } }: One): boolean =>
       isOfStep(asset) && launch !== null && timeline.hasChoices(launch)
-    const byStep = groupBy(logs.filter(isDoubtful), ({ asset }) => asset.step ?? 0)
+    const byStep = Map.groupBy(logs.filter(isDoubtful), ({ asset }) => asset.step ?? 0)
     const kept = new Set(
       [...byStep].flatMap(([step, all]) => selectNamed(timeline, all[0]?.asset.name ?? '', step, all)),
     )

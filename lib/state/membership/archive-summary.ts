@@ -5,7 +5,6 @@ import type { BooksStatus } from '../../record/run-status.ts'
 import { Ends, type MemberEnd } from '../../session/core-ends.ts'
 import { failedMembers } from '../../session/core-status.ts'
 import { booksOf, totalOf } from '../accounting/books.ts'
-import { groupBy } from '../group-by.ts'
 import { ARCHIVED_FAILURES_MAX } from '../limits.ts'
 import type { Launch, Member } from '../model.ts'
 import { roleOf } from './roles.ts'
@@ -65,7 +64,7 @@ export function summaryOf(
   const freshLaunches = freshLaunchesOf(own)
   const summary = {
     workers: new Map(
-      [...groupBy(own, (one) => roleOf(one.unpack().origin))].map(([role, all]) => [role, all.length]),
+      [...Map.groupBy(own, (one) => roleOf(one.unpack().origin))].map(([role, all]) => [role, all.length]),
     ),
     books: totalOf(workers.map((member) => booksOf(member, 0, context.hasAside))),
     lifetimes: mergedLifetimes([...own, ...supervisors].map((one) => lifetimeOf(memberView(one)))),
@@ -119,7 +118,7 @@ function failuresOf(
   const ends = new Ends({ worldSize: 0, members: [...memberOf.keys()], seen: seenOf(events, origins) })
   const isLeaving = (end: MemberEnd): boolean => workers.has(memberOf.get(end)!)
   const failed = failedMembers(ends).filter(isLeaving)
-  const failures = [...groupBy(failed, (end) => memberOf.get(end)!.launch).values()]
+  const failures = [...Map.groupBy(failed, (end) => memberOf.get(end)!.launch).values()]
     .flatMap((ofLaunch) => ofLaunch.slice(0, ARCHIVED_FAILURES_MAX))
     .map((end) => ({
       origin: memberOf.get(end)!.unpack().origin,

@@ -8,7 +8,6 @@
  * metadata. Others collapse as parameters do; of name, group and notes the word of the lowest rank holds.
  */
 import { TAGS_MAX } from '../../artifact/limits.ts'
-import { groupBy } from '../group-by.ts'
 import { ASSETS_SHOWN_MAX, COUNTS_SHOWN_MAX } from '../limits.ts'
 import { isUnmatched } from '../../record/call-mark.ts'
 import type { Confusion } from '../../record/confusion.ts'
@@ -144,7 +143,7 @@ export class RunMetadata {
     const doubtful = all.filter(({ asset, member: { launch } }) =>
       isOfStep(asset) && launch !== null && timeline.hasChoices(launch))
     const hidden = new Set(doubtful)
-    const rows = groupBy(doubtful, ({ asset: { type, name, step } }) => `${type} ${step} ${name}`)
+    const rows = Map.groupBy(doubtful, ({ asset: { type, name, step } }) => `${type} ${step} ${name}`)
     for (const same of rows.values()) {
       const { name, step } = same[0]!.asset
       for (const one of selectNamed(timeline, name, step!, same)) hidden.delete(one)

@@ -3,16 +3,15 @@ import { STATE_JOB_CHARS, type Continuation } from '../../record/run-state.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { startsOf } from '../membership/archive-summary.ts'
 import { axesOf, endsWith } from './axes.ts'
-import { groupBy } from '../group-by.ts'
 import { limitOf } from '../rows/surviving.ts'
 import type { State } from '../index.ts'
 
 export function continuationsOf(state: State): Pick<RunStatus, 'lastSteps' | 'continuations'> {
   const { members, metrics } = state.inside()
-  const byRole = groupBy(metrics.families, ({ role }) => role)
+  const byRole = Map.groupBy(metrics.families, ({ role }) => role)
   const archived = state.archives.summaries.flatMap((summary) => summary.jobs)
   const recent = startsOf(members.recent.filter(({ rank }) => rank !== null))
-  const jobs = groupBy(archived.concat(recent), ({ role }) => role)
+  const jobs = Map.groupBy(archived.concat(recent), ({ role }) => role)
   const lastSteps: RunStatus['lastSteps'] = []
   const continuations = [...members.roles.values()].map(({ name: role, follows }) => {
     const continuation: Continuation = { jobs: {}, ...(follows !== null && { follows }) }

@@ -3,7 +3,6 @@
  * does not know which rule a cut has come from. Pure.
  */
 import { globToRegExp } from '../../record/index.ts'
-import { groupBy } from '../group-by.ts'
 import { precedes } from '../membership/launches.ts'
 import type { Metrics } from '../metrics.ts'
 import { launchOf, nameOf } from '../model.ts'
@@ -70,7 +69,7 @@ export function cutsOf(
   }
   const old = oldSteps(families, launches, rewinds)
   const matchers = new Map(rewinds.map((one) => [one, one.metrics && matcherOf(one.metrics)]))
-  const byLaunch = groupBy(rewinds, ({ launch }) => launch)
+  const byLaunch = Map.groupBy(rewinds, ({ launch }) => launch)
   const cutsOfFamily = (family: Family, limits: ReadonlyMap<Rewind, Limits[]>): Cuts => {
     const stepOf = (rewind: Rewind): number => {
       const isMeant = matchers.get(rewind)?.(nameOf(family)) ?? !limits.has(rewind)

@@ -1,7 +1,6 @@
 /** The steps at which a rewind cuts each process, stored compactly: every restart adds one per rank. Pure. */
 import { present } from '../../base/assert.ts'
 import { crc32 } from '../../base/crc32.ts'
-import { groupBy } from '../group-by.ts'
 import type { Limits, Member } from '../model.ts'
 import type { Cut } from '../types.ts'
 
@@ -12,7 +11,7 @@ export const memberAt = (members: readonly Member[], index: number | undefined):
 
 /** One for each launch. `members`: all of the run, by index. */
 export function limitsOf(passes: Cut['timed'][number]['passes'], members: readonly Member[]): Limits[] {
-  return [...groupBy(passes, ([index]) => memberAt(members, index).launch).values()].map((ofLaunch) => {
+  return [...Map.groupBy(passes, ([index]) => memberAt(members, index).launch).values()].map((ofLaunch) => {
     const sorted = ofLaunch.toSorted((a, b) => a[INDEX] - b[INDEX] || a[PASS] - b[PASS] || a[STEP] - b[STEP])
     const triples = Float64Array.from(sorted.flat())
     const checksum = crc32(new Uint8Array(triples.buffer))

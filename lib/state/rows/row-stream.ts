@@ -9,7 +9,6 @@
  * in a held row.
  * It keeps no rows: whoever wants them builds them while he is told.
  */
-import { groupBy } from '../group-by.ts'
 import { STREAM_ROWS } from '../limits.ts'
 import type { Merge } from './merge.ts'
 import type { Family, Member, Metric } from '../model.ts'
@@ -134,7 +133,7 @@ export class RowStream {
   }
 
   private *amendments(): Iterable<Unsent> {
-    const rewound = groupBy(this.rewinds.keys(), ({ family }) => family)
+    const rewound = Map.groupBy(this.rewinds.keys(), ({ family }) => family)
     const tails = new Map([...rewound].map(([family, metrics]) => {
       const step = metrics.reduce((lowest, metric) => Math.min(lowest, this.rewinds.get(metric)!), Infinity)
       const survives = survivors(family, step)
@@ -142,7 +141,7 @@ export class RowStream {
     }))
     for (const group of this.lateGroups()) {
       const { step, of } = group
-      const parts = groupBy(tails.size === 0 ? [] : group.metrics, ({ family }) => family)
+      const parts = Map.groupBy(tails.size === 0 ? [] : group.metrics, ({ family }) => family)
       if (![...parts.keys()].some((family) => tails.has(family))) yield group
       else for (const [family, metrics] of parts) {
         const tail = tails.get(family)

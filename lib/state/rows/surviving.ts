@@ -2,7 +2,6 @@
  * Which points count for a row: those of the latest launch that logged it, within the limits of the cuts in
  * force (docs/reference/rows.md). The live state and every query use these. Pure.
  */
-import { groupBy } from '../group-by.ts'
 import { precedes } from '../membership/launches.ts'
 import {
   launchOf,
@@ -59,7 +58,7 @@ export function selectNamed<One extends Source>(
     }
     return limit
   }
-  const byRole = groupBy(sources, ({ member }) => member.launch?.role)
+  const byRole = Map.groupBy(sources, ({ member }) => member.launch?.role)
   return [...byRole.values()].flatMap((ofRole) => choose(step, ofRole, limitOfRecord, () => Infinity))
 }
 

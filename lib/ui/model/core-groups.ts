@@ -1,7 +1,6 @@
 /** Groups of runs and their statistics. Pure. */
 import { paramLabels } from '../../reader/core-labels.ts'
 import { differingNames, identityOf, isSeed, mergedParams, paramOf } from '../../reader/core-params.ts'
-import { groupBy } from '../../state/group-by.ts'
 import type { RunLine } from '../types.ts'
 
 export { groupCurve, type GroupCurve, type GroupSeries } from './core-group-curve.ts'
@@ -97,13 +96,13 @@ export function groupRuns<Run extends Groupable>(
     key === BY_GROUP ? [run.group || undefined] : names.map((name) => paramOf(run, name))
   const labelOf = (run: Run): string =>
     key === BY_GROUP ? run.group || 'No group' : names.map((name) => settingOf(run, name)).join(', ')
-  const groups = [...groupBy(runs, (run) => JSON.stringify(valuesOf(run).map(identityOf)))]
+  const groups = [...Map.groupBy(runs, (run) => JSON.stringify(valuesOf(run).map(identityOf)))]
     .flatMap(([id, own]) => own.slice(0, 1).map((first) => ({ id, own, first, values: valuesOf(first) })))
     .sort((a, b) => a.values.reduce<number>((order, one, at) => order || compareParams(one, b.values[at]), 0))
   const shared = labelBy.filter((name) => groups.every(({ own }) => countOf(own, [name]) === 1))
   const firsts = groups.map(({ first }) => first)
   const texts = paramLabels(firsts, shared.length > 0 ? shared : names)
-  const alike = groupBy(texts.keys(), (at) => texts[at])
+  const alike = Map.groupBy(texts.keys(), (at) => texts[at])
   return groups.map(({ id, own, first }, at) => {
     const [label, text] = [labelOf(first) || 'All runs', texts[at]]
     const places = alike.get(text) ?? []

@@ -1,5 +1,4 @@
 /** Finds the media of runs by name and step, for server and report. Pure. */
-import { groupBy } from '../../state/group-by.ts'
 import { MEDIA_SECTIONS_SHOWN, MEDIA_STEPS_LISTED, MEDIA_TILES_SHOWN } from '../limits.ts'
 import type { PlotSpec } from './core-plot.ts'
 
@@ -155,7 +154,7 @@ export class MediaCatalog {
   }
 
   history(name: string, rank: number): MediaFile[] {
-    const byStep = groupBy(this.files.get(name) ?? [], ({ step }) => step)
+    const byStep = Map.groupBy(this.files.get(name) ?? [], ({ step }) => step)
     return sampled([...byStep.keys()].reverse()).flatMap(
       (step) => ofRank(withJoinedParts(byStep.get(step) ?? []), rank) ?? [],
     )
@@ -244,7 +243,7 @@ function sectionAnswer(catalogs: Catalogs, asked: MediaAsked): MediaAnswers['sec
 
 function plotCards(catalogs: Catalogs): MediaCard[] {
   const all = [...catalogs].flatMap(([run, catalog]) => catalog.newestPlots().map((file) => ({ run, file })))
-  return [...groupBy(all, ({ file }) => file.name)]
+  return [...Map.groupBy(all, ({ file }) => file.name)]
     .map(([name, tiles]): MediaCard => ({ name, kind: 'table', tiles }))
     .toSorted((a, b) => byName(a.name, b.name))
 }

@@ -1,6 +1,5 @@
 /** The chart of a logged table, as `wandb.plot` describes it in the asset's metadata. Pure. */
 import { numberOf } from '../../reader/core-filter-fields.ts'
-import { groupBy } from '../../state/group-by.ts'
 import { PLOT_BARS_MAX, PLOT_CLASSES_MAX, PLOT_POINTS_MAX } from '../limits.ts'
 import type { MediaTable } from './core-media-table.ts'
 
@@ -54,7 +53,7 @@ export function plotted(spec: PlotSpec, { head, rows }: MediaTable): Plotted | s
   if (spec.kind === 'confusion') {
     const labels = [...new Set(cells.flatMap(({ name, x }) => [name, x]))]
     if (labels.length > PLOT_CLASSES_MAX) return `it has more than ${PLOT_CLASSES_MAX} classes`
-    const pairs = groupBy(cells, ({ name, x }) => JSON.stringify([name, x]))
+    const pairs = Map.groupBy(cells, ({ name, x }) => JSON.stringify([name, x]))
     const countOf = (...pair: string[]): number =>
       pairs.get(JSON.stringify(pair))?.reduce((sum, { y }) => sum + y, 0) ?? 0
     return { labels, matrix: labels.map((actual) => labels.map((predicted) => countOf(actual, predicted))) }
@@ -63,7 +62,7 @@ export function plotted(spec: PlotSpec, { head, rows }: MediaTable): Plotted | s
     .map((cell) => ({ ...cell, x: numberOf(cell.x) ?? NaN }))
     .filter(({ x, y }) => Number.isFinite(x) && Number.isFinite(y))
   if (finite.length === 0) return `no row has numbers in “${spec.x}” and “${spec.y}”`
-  const series = [...groupBy(finite, ({ name }) => name)].map(([name, own]) => ({
+  const series = [...Map.groupBy(finite, ({ name }) => name)].map(([name, own]) => ({
     name,
     points: own.map(({ x, y }): [number, number] => [x, y]).sort(([a], [b]) => a - b),
   }))

@@ -1,6 +1,5 @@
 /** Which runs the workspace draws, in which colours, and how its charts are arranged. Pure. */
 import { sortRuns } from '../../reader/core-filter-fields.ts'
-import { groupBy } from '../../state/group-by.ts'
 import {
   COMBINED_LINES_MAX,
   HEATMAPS_OFFERED_MAX,
@@ -106,7 +105,7 @@ export function byPrefix(names: readonly string[]): Map<string, string[]> {
 /** The searches that show a large section as a heatmap: one per numbered family, or else the section. */
 export function heatmapSearches(prefix: string, names: readonly string[]): string[] {
   if (names.length <= COMBINED_LINES_MAX) return []
-  const families = [...groupBy(names, (name) => name.replace(/[\d\s]+/g, '*'))]
+  const families = [...Map.groupBy(names, (name) => name.replace(/[\d\s]+/g, '*'))]
     .filter(([, its]) => its.length > COMBINED_LINES_MAX)
     .sort(([, a], [, b]) => b.length - a.length)
     .map(([search]) => search)

@@ -2,7 +2,6 @@
 import type { Ledger } from '../../ledger/index.ts'
 import { lastOfEachRank, SurvivingAssets, type AssetLog } from '../../query/streams/surviving-assets.ts'
 import { contentOfAsset, type Asset } from '../../record/index.ts'
-import { groupBy } from '../../state/group-by.ts'
 import { MediaCatalog, mediaKindOf, NO_STEP, type MediaFile } from '../model/core-media.ts'
 import { CAPTION_CHARS_MAX } from '../limits.ts'
 import { plotSpecOf } from '../model/core-plot.ts'
@@ -70,7 +69,7 @@ export class RunMedia implements Subscriber {
       : logs.map(({ file }) => file)
     if (files.length < 2) return files
     const keyOf = ({ sha256, caption }: MediaFile): string => (isJoined ? sha256 : `${sha256} ${caption}`)
-    return [...groupBy(files, keyOf).values()].map((same) => {
+    return [...Map.groupBy(files, keyOf).values()].map((same) => {
       const ranks = [...new Set(same.map(({ rank }) => rank))].toSorted((a, b) => a - b)
       return { ...same[0]!, rank: ranks[0]!, ranks: ranks.length }
     })

@@ -1,7 +1,6 @@
 /** Chooses the images, sounds and tables that a saved report embeds. */
 import { readFileSync } from 'node:fs'
 import { count, plural } from '../../base/terminal.ts'
-import { groupBy } from '../../state/group-by.ts'
 import { assetFile } from './asset.ts'
 import { isLinePlot, type MediaFile } from '../model/core-media.ts'
 import { filePart, partId, type SavedFacts } from '../model/core-saved.ts'
@@ -19,7 +18,7 @@ async function candidatesOf(data: RunData, run: Run): Promise<{ run: Run; file: 
   if (!mayHaveMedia(run.dir)) return []
   const { media } = await data.media(run, Infinity)
   return [...media.catalog.files.values()].flatMap((files) =>
-    [...groupBy(files, ({ step }) => step).values()]
+    [...Map.groupBy(files, ({ step }) => step).values()]
       .toReversed()
       .flatMap((ofStep, age) => ofStep.map((file) => ({ run, file, age }))),
   )

@@ -2,7 +2,6 @@
 
 import os
 import re
-from typing import List, Optional, Tuple
 
 from .process import proc_file
 
@@ -46,7 +45,7 @@ def _local_root() -> str:
     return root
 
 
-def _mounts() -> List[Tuple[str, Optional[str]]]:
+def _mounts() -> list[tuple[str, str | None]]:
     text = proc_file("self/mounts")
     mounts = []
     for line in text.split("\n")[:-1] if " fuse" in text else []:
@@ -57,13 +56,13 @@ def _mounts() -> List[Tuple[str, Optional[str]]]:
     return mounts
 
 
-def bucket_mount_of(path: str) -> Optional[str]:
+def bucket_mount_of(path: str) -> str | None:
     """The program that has mounted the bucket in which `path` is, or None."""
     mounts = sorted(_mounts(), key=lambda mount: len(mount[0]))
     if not any(driver for _, driver in mounts):
         return None
 
-    def driver_at(place: str) -> Optional[str]:
+    def driver_at(place: str) -> str | None:
         above = [driver for point, driver in mounts if (place + "/").startswith(point.rstrip("/") + "/")]
         return above[-1] if above else None
 

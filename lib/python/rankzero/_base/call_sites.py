@@ -8,9 +8,9 @@ import sys
 from bisect import bisect_right
 from functools import lru_cache
 from types import CodeType
-from typing import Any, FrozenSet, List, Set, Tuple
+from typing import Any
 
-Site = List[Tuple[CodeType, int]]
+Site = list[tuple[CodeType, int]]
 """The code and the bytecode offset of each frame, outermost first. It keeps no variable alive."""
 
 OUTSIDE, BEFORE, AFTER = range(3)
@@ -48,14 +48,14 @@ def _has_loop(site: Site) -> bool:
 
 
 @lru_cache(maxsize=64)
-def _reachable(code: CodeType, start: int) -> FrozenSet[int]:
+def _reachable(code: CodeType, start: int) -> frozenset[int]:
     """The offsets that can run after the instruction at `start`, without an exception."""
     import dis  # Lazy, for a fast start-up.
 
     instructions = list(dis.get_instructions(code))
     offsets = [each.offset for each in instructions] + [len(code.co_code)]
     jumps = {*dis.hasjrel, *dis.hasjabs}
-    found: Set[int] = set()
+    found: set[int] = set()
     # A frame's offset may point into the inline cache that follows its instruction.
     todo = [bisect_right(offsets, start)]
     while todo:

@@ -5,9 +5,10 @@ reaches. Invariants: starting a copy waits for nothing and imports nothing; what
 read at once, as any other value.
 """
 import sys
+from collections.abc import Callable
 from threading import current_thread
 from time import monotonic, sleep
-from typing import Any, Callable, Dict, List, Optional, Tuple, Union
+from typing import Any
 
 from .interrupts import is_foreign
 from .limits import EXIT_POLL_MS
@@ -39,7 +40,7 @@ class Arriving:
                 raise
             return True
 
-    def read(self, until: float) -> Tuple[Optional[float], str]:
+    def read(self, until: float) -> tuple[float | None, str]:
         """As number_of. It waits until then (monotonic), for ever in the driver."""
         try:
             while until != float("inf") and not self.is_there() and not self._query():
@@ -60,11 +61,11 @@ class Arriving:
     def _wait(self) -> None:
         raise NotImplementedError
 
-    def _take(self) -> Tuple[Optional[float], str]:
+    def _take(self) -> tuple[float | None, str]:
         raise NotImplementedError
 
 
-def begin(value: Any) -> Tuple[Union[float, Arriving, None], str]:
+def begin(value: Any) -> tuple[float | Arriving | None, str]:
     """As number_of, but that it does not wait for a device."""
     kind = type(value)
     if kind is float or kind is int:
@@ -76,13 +77,13 @@ def begin(value: Any) -> Tuple[Union[float, Arriving, None], str]:
     return number_of(value) if coming is None else (coming, "")
 
 
-_starts: Dict[type, Optional[Callable[[Any], Optional[Arriving]]]] = {}
+_starts: dict[type, Callable[[Any], Arriving | None] | None] = {}
 """How the copy of a value of a type is started; None: such values are at hand."""
 STARTS_MAX = 1000
 """Types that are known, should a program make them as it runs."""
 
 
-def copy_of(value: Any) -> Optional[Arriving]:
+def copy_of(value: Any) -> Arriving | None:
     """None: it is at hand, or it is no scalar of a device that runs on its own."""
     kind = type(value)
     try:
@@ -107,7 +108,7 @@ def is_tensor_type(kind: type) -> bool:
     return kind in (getattr(torch, "Tensor", None), getattr(getattr(torch, "nn", None), "Parameter", None))
 
 
-def _start_of(kind: type) -> Optional[Callable[[Any], Optional[Arriving]]]:
+def _start_of(kind: type) -> Callable[[Any], Arriving | None] | None:
     if is_tensor_type(kind):
         return _of_torch
     if hasattr(kind, "placements"):
@@ -115,7 +116,7 @@ def _start_of(kind: type) -> Optional[Callable[[Any], Optional[Arriving]]]:
     return _of_jax if hasattr(kind, "copy_to_host_async") and hasattr(kind, "is_ready") else None
 
 
-def without_stop(value: Any) -> Union[float, Arriving, None]:
+def without_stop(value: Any) -> float | Arriving | None:
     """A tensor of PyTorch as it is now; None: only a stop of its device could tell."""
     device = getattr(value, "device", None)
     kind = getattr(device, "type", device)  # NumPy's device is a string.
@@ -136,7 +137,7 @@ class _Slot:
         self.view = memoryview((ctypes.c_char * (8 * len(memory))).from_address(memory.data_ptr())).cast("B")
 
 
-_free: Dict[Tuple[Any, int], List[_Slot]] = {}
+_free: dict[tuple[Any, int], list[_Slot]] = {}
 """By device, whose streams alone may record their events, and by size."""
 
 
@@ -145,11 +146,11 @@ class _Copy:
 
     __slots__ = ("_has_arrived", "_pool", "_view", "numbers", "slot")
 
-    def __init__(self, slot: _Slot, pool: List[_Slot], count: int) -> None:
+    def __init__(self, slot: _Slot, pool: list[_Slot], count: int) -> None:
         self.slot, self._pool, self._view = slot, pool, slot.view[:8 * count]
         self._view[:] = NOT_YET.to_bytes(8, sys.byteorder) * count
         self._has_arrived = False
-        self.numbers: Optional[List[float]] = None
+        self.numbers: list[float] | None = None
 
     def is_there(self) -> bool:
         # A device may write them in any order.
@@ -157,7 +158,7 @@ class _Copy:
             self._has_arrived = True
         return self._has_arrived
 
-    def take(self) -> List[float]:
+    def take(self) -> list[float]:
         if self.numbers is None:
             self._has_arrived = True
             self.numbers = list(self._view.cast("d"))
@@ -174,7 +175,7 @@ class DeviceTensor(Arriving):
     def is_there(self) -> bool:
         return self._copy.is_there()
 
-    def read(self, until: float) -> Tuple[Optional[float], str]:
+    def read(self, until: float) -> tuple[float | None, str]:
         numbers = self._copy.numbers
         return super().read(until) if numbers is None else (numbers[self._at], "")
 
@@ -185,16 +186,16 @@ class DeviceTensor(Arriving):
     def _wait(self) -> None:
         self._copy.slot.event.synchronize()
 
-    def _take(self) -> Tuple[Optional[float], str]:
+    def _take(self) -> tuple[float | None, str]:
         return self._copy.take()[self._at], ""
 
 
-def _of_torch(value: Any) -> Optional[Arriving]:
+def _of_torch(value: Any) -> Arriving | None:
     copies = copy_together([value])
     return copies[0] if copies else None
 
 
-def copy_together(tensors: List[Any]) -> List[Arriving]:
+def copy_together(tensors: list[Any]) -> list[Arriving]:
     """Starts one copy of tensors of the same device, dtype and shape. Empty if they must be read at once.
 
     It is in the order of the current stream, so that what changes a value next comes after the copy.
@@ -238,13 +239,13 @@ def copy_together(tensors: List[Any]) -> List[Arriving]:
     return [DeviceTensor(copy, at) for at in range(count)]
 
 
-def _of_dtensor(value: Any) -> Optional[Arriving]:
+def _of_dtensor(value: Any) -> Arriving | None:
     """A partial one is left to number_of, which refuses it."""
     local = replicated_tensor(value)
     return None if local is None else copy_of(local)
 
 
-def _slots(module: Any, device: Any, size: int) -> List[_Slot]:
+def _slots(module: Any, device: Any, size: int) -> list[_Slot]:
     shape = (max(2, min(SLOTS, PINNED_DOUBLES // size)), size)
     torch = sys.modules["torch"]
     # PyTorch hands out the same streams of each priority in turn, and scripts use only 0 and -1.
@@ -280,7 +281,7 @@ class DeviceArray(Arriving):
     def _wait(self) -> None:
         self._copy.block_until_ready()
 
-    def _take(self) -> Tuple[Optional[float], str]:
+    def _take(self) -> tuple[float | None, str]:
         self._copy.block_until_ready()  # Which raises the errors of the device.
         return number_of(self._copy)
 
@@ -288,7 +289,7 @@ class DeviceArray(Arriving):
 _copy_in_jax: Any = None
 
 
-def _of_jax(value: Any) -> Optional[Arriving]:
+def _of_jax(value: Any) -> Arriving | None:
     """A copy on its device first: the next step may be given the buffer of the value (`donate_argnums`)."""
     global _copy_in_jax
     if value.size != 1 or value.is_ready():
@@ -301,7 +302,7 @@ def _of_jax(value: Any) -> Optional[Arriving]:
     return DeviceArray(copy)
 
 
-_kept: List[Any] = []
+_kept: list[Any] = []
 
 
 def never_free(values: Any) -> None:

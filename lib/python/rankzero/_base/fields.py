@@ -7,8 +7,9 @@ import re
 import sys
 import types
 from collections import abc
+from collections.abc import Callable, Iterable
 from contextlib import suppress
-from typing import Any, Callable, Dict, Iterable, Optional
+from typing import Any
 
 from .interrupts import is_foreign
 
@@ -56,7 +57,7 @@ def _read_attribute(owner: Any, name: str) -> Any:
         return unreadable(error)
 
 
-def fields_of(value: Any) -> Optional[Dict[Any, Any]]:
+def fields_of(value: Any) -> dict[Any, Any] | None:
     """The fields of a mapping, dataclass, pydantic or attrs object, named tuple or namespace, else None."""
     kind: Any = type(value)
     if kind is dict:
@@ -73,7 +74,7 @@ def fields_of(value: Any) -> Optional[Dict[Any, Any]]:
     return None if names is None else {name: read(value, name) for name in list(names)}
 
 
-def _attribute_names(value: Any) -> Optional[Iterable[str]]:
+def _attribute_names(value: Any) -> Iterable[str] | None:
     kind: Any = type(value)
     if hasattr(kind, "__dataclass_fields__"):
         return [field.name for field in sys.modules["dataclasses"].fields(value)]
@@ -91,9 +92,9 @@ def _attribute_names(value: Any) -> Optional[Iterable[str]]:
     return None
 
 
-def with_text_keys(fields: Dict[Any, Any]) -> Dict[str, Any]:
+def with_text_keys(fields: dict[Any, Any]) -> dict[str, Any]:
     """Different keys with the same text, such as two modules or `1` and `"1"`, are numbered."""
-    named: Dict[str, Any] = {}
+    named: dict[str, Any] = {}
     for key, value in fields.items():
         name = stable_text(key)
         while name in named:

@@ -4,8 +4,8 @@ In: the environment, and where this client lies. Out: how to call the command, a
 """
 import json
 import os
+from collections.abc import Mapping
 from importlib.util import find_spec, module_from_spec, spec_from_file_location
-from typing import List, Mapping, Optional
 
 from ..errors import RankzeroError
 from .version import __version__
@@ -15,7 +15,7 @@ INSTALLED = "rankzero_command"
 """The folder that pip installs beside this package, with the command in it."""
 
 
-def cli_of(env: Mapping[str, str]) -> Optional[List[str]]:
+def cli_of(env: Mapping[str, str]) -> list[str] | None:
     """How to call our command line, as argv; None when there is none.
 
     RANKZERO_CLI (a JSON array, or one path), else the command that pip installed with this client, else the
@@ -35,7 +35,7 @@ def cli_of(env: Mapping[str, str]) -> Optional[List[str]]:
     )
 
 
-def other_version(cli: Optional[List[str]]) -> Optional[str]:
+def other_version(cli: list[str] | None) -> str | None:
     """What to say when the command is of another version that may not understand this client; else None.
 
     Versions that differ in their last number understand each other.
@@ -55,7 +55,7 @@ def other_version(cli: Optional[List[str]]) -> Optional[str]:
     )
 
 
-def _installed_in(folder: str, env: Mapping[str, str]) -> Optional[List[str]]:
+def _installed_in(folder: str, env: Mapping[str, str]) -> list[str] | None:
     """Asks the command itself, which knows its Node. Its folder need not be on sys.path."""
     file = os.path.join(folder, "__init__.py")
     spec = spec_from_file_location(INSTALLED, file) if os.path.exists(file) else None
@@ -64,31 +64,31 @@ def _installed_in(folder: str, env: Mapping[str, str]) -> Optional[List[str]]:
     command = module_from_spec(spec)
     spec.loader.exec_module(command)
     try:
-        argv: List[str] = command.argv(env.get("RANKZERO_NODE"), env.get("PATH"))
+        argv: list[str] = command.argv(env.get("RANKZERO_NODE"), env.get("PATH"))
         return argv
     except command.NodeNotFound as error:
         raise RankzeroError(error.code, str(error), error.remedy) from None
 
 
-def _of_npm_package(env: Mapping[str, str]) -> Optional[List[str]]:
+def _of_npm_package(env: Mapping[str, str]) -> list[str] | None:
     """From lib/python/rankzero in a checkout and in an installed npm package alike."""
     own = os.path.join(os.path.realpath(HERE), "..", "..", "..", "dist", "cli", "main.js")
     node = _which("node", env)
     return [node, os.path.normpath(own)] if os.path.exists(own) and node is not None else None
 
 
-def _installed_elsewhere(env: Mapping[str, str]) -> Optional[List[str]]:
+def _installed_elsewhere(env: Mapping[str, str]) -> list[str] | None:
     """The client is that of a checkout then: on PYTHONPATH, or by `pip install -e`."""
     spec = find_spec(INSTALLED)
     return _installed_in(os.path.dirname(spec.origin), env) if spec is not None and spec.origin else None
 
 
-def _on_path(env: Mapping[str, str]) -> Optional[List[str]]:
+def _on_path(env: Mapping[str, str]) -> list[str] | None:
     found = _which("rankzero", env)
     return None if found is None else [found]
 
 
-def _in_node_modules() -> Optional[List[str]]:
+def _in_node_modules() -> list[str] | None:
     above = os.getcwd()
     while True:
         file = os.path.join(above, "node_modules", ".bin", "rankzero")
@@ -99,7 +99,7 @@ def _in_node_modules() -> Optional[List[str]]:
         above = os.path.dirname(above)
 
 
-def _which(name: str, env: Mapping[str, str]) -> Optional[str]:
+def _which(name: str, env: Mapping[str, str]) -> str | None:
     for directory in env.get("PATH", "").split(os.pathsep):
         file = os.path.join(directory, name)
         if directory and os.path.isfile(file) and os.access(file, os.X_OK):
@@ -107,7 +107,7 @@ def _which(name: str, env: Mapping[str, str]) -> Optional[str]:
     return None
 
 
-def _call_of(path: str, env: Mapping[str, str]) -> List[str]:
+def _call_of(path: str, env: Mapping[str, str]) -> list[str]:
     if path.endswith((".js", ".cjs", ".mjs")):
         return [_which("node", env) or "node", os.path.abspath(path)]
     return [os.path.abspath(path) if "/" in path else path]
@@ -122,7 +122,7 @@ def _existing(path: str) -> str:
     )
 
 
-def _argv_of(text: str) -> List[str]:
+def _argv_of(text: str) -> list[str]:
     try:
         argv = json.loads(text)
         if isinstance(argv, list) and argv and all(isinstance(part, str) for part in argv):

@@ -2,15 +2,14 @@
 
 import os
 import threading
-from typing import Optional, Set
 
 from . import active_run
 
-_told: Set[str] = set()
+_told: set[str] = set()
 _lock = threading.Lock()
 
 
-def say_line(rank: Optional[int], line: str) -> None:
+def say_line(rank: int | None, line: str) -> None:
     """Writes one line to file descriptor 2, bypassing `sys.stderr`, which may be captured."""
     who = "" if rank is None else "rank %d: " % rank
     try:  # noqa: SIM105 (importing contextlib would slow down start-up)

@@ -3,7 +3,7 @@
 A port of lib/logger/selection/open-mpi.ts.
 """
 
-from typing import MutableMapping
+from collections.abc import MutableMapping
 
 from .process import boot_id
 

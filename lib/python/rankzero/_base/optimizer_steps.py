@@ -1,6 +1,6 @@
 """Tells the calls of `optimizer.step()` that begin a training step from those that continue one."""
 
-from typing import Any, Set
+from typing import Any
 
 CALLS_MAX = 256
 """Calls in one step. It bounds the error for an optimizer that gets new tensors all the time."""
@@ -10,7 +10,7 @@ class OptimizerSteps:
     """DeepSpeed ZeRO calls `step()` once per parameter group or partition, with only its parameters."""
 
     def __init__(self) -> None:
-        self.seen: Set[int] = set()
+        self.seen: set[int] = set()
         """The first parameter of each call in this step. Clear it when a new step is certain."""
 
     def begins_step(self, optimizer: Any) -> bool:

@@ -2,9 +2,10 @@
 import copyreg
 import functools
 import types
-from typing import Any, Callable, Dict, Tuple
+from collections.abc import Callable
+from typing import Any
 
-_replaced_builtins: Dict[int, Tuple[Any, Any, str]] = {}
+_replaced_builtins: dict[int, tuple[Any, Any, str]] = {}
 """By id of the original: the original, which keeps the id valid, and where it was replaced."""
 
 

@@ -2,7 +2,8 @@
 
 import sys
 from collections import defaultdict
-from typing import Any, Dict, List, Optional, Sequence, Tuple
+from collections.abc import Sequence
+from typing import Any
 
 from .device import Arriving, begin, copy_together, is_tensor_type
 from .interrupts import is_foreign
@@ -12,10 +13,10 @@ NUMBER, TENSOR, DTENSOR, OTHER = range(1, 5)
 NUMPY_CODES = "?bBhHiIlLqQefd"
 """The types of NumPy for which float() gives the nearest double."""
 
-_kinds: Dict[type, int] = {float: NUMBER, int: NUMBER, bool: NUMBER}
+_kinds: dict[type, int] = {float: NUMBER, int: NUMBER, bool: NUMBER}
 
 
-def cpu_floats(values: Sequence[Any]) -> Optional[List[float]]:
+def cpu_floats(values: Sequence[Any]) -> list[float] | None:
     """None unless all are numbers or scalars on the CPU, of types that `begin_all` has seen."""
     numbers = []
     try:
@@ -33,11 +34,11 @@ def cpu_floats(values: Sequence[Any]) -> Optional[List[float]]:
     return numbers
 
 
-def begin_all(values: Sequence[Any]) -> Tuple[List[Any], Dict[int, str], bool]:
+def begin_all(values: Sequence[Any]) -> tuple[list[Any], dict[int, str], bool]:
     """Returns the numbers, why each None among them was refused, and whether any is an `Arriving`."""
-    numbers: List[Any] = []
-    others: List[int] = []
-    groups: Dict[Any, List[int]] = defaultdict(list)
+    numbers: list[Any] = []
+    others: list[int] = []
+    groups: dict[Any, list[int]] = defaultdict(list)
     for value in values:
         try:
             kind = _kinds.get(type(value)) or _kind_of(type(value))
@@ -63,7 +64,7 @@ def begin_all(values: Sequence[Any]) -> Tuple[List[Any], Dict[int, str], bool]:
             waits = True
         else:
             others += places
-    causes: Dict[int, str] = {}
+    causes: dict[int, str] = {}
     for at in others:
         numbers[at], cause = begin(values[at])
         waits = waits or isinstance(numbers[at], Arriving)
@@ -72,7 +73,7 @@ def begin_all(values: Sequence[Any]) -> Tuple[List[Any], Dict[int, str], bool]:
     return numbers, causes, waits
 
 
-def _replace_by_copies(tensors: List[Any], places: List[int]) -> bool:
+def _replace_by_copies(tensors: list[Any], places: list[int]) -> bool:
     try:
         copies = copy_together([tensors[at] for at in places])
     except Exception as error:

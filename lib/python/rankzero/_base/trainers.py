@@ -1,7 +1,8 @@
 """Finds the step that a trainer shows to its user, whichever tracker the trainer reports to."""
 
 import sys
-from typing import Any, Callable, Optional
+from collections.abc import Callable
+from typing import Any
 from weakref import ref
 
 from .interrupts import raise_if_foreign
@@ -21,7 +22,7 @@ class TrainerStep:
         self._trainer, self._read = ref(trainer), read
         self.first = first
 
-    def completed(self) -> Optional[int]:
+    def completed(self) -> int | None:
         """The steps before the one in progress, also of earlier jobs. None if the trainer is gone."""
         try:
             return self._read(self._trainer())
@@ -29,13 +30,13 @@ class TrainerStep:
             raise_if_foreign(error)
             return None
 
-    def logged_at(self) -> Optional[int]:
+    def logged_at(self) -> int | None:
         """The step at which the trainer logs the values of the step in progress."""
         completed = self.completed()
         return None if completed is None else completed + self.first
 
 
-def find_trainer() -> Optional[TrainerStep]:
+def find_trainer() -> TrainerStep | None:
     """The trainer that is running in this thread, if any. Call it once per optimizer."""
     frame: Any = sys._getframe()
     while frame is not None:

@@ -1,15 +1,16 @@
 """Where a tracker has a run, and what became of the script's choice. See lib/record/destination.ts."""
 
 import re
+from collections.abc import Mapping
 from contextlib import suppress
-from typing import Any, Mapping, Optional
+from typing import Any
 from urllib.parse import unquote
 
 from .._logger.status_file import read_status
 from .shims import say_once
 
 
-def owner_of(run: Any, backend: str, chosen: Optional[str]) -> Optional[str]:
+def owner_of(run: Any, backend: str, chosen: str | None) -> str | None:
     """The workspace or entity of `run`: empty for the default of the API key, and None if it is unknown.
 
     Args:

@@ -3,7 +3,7 @@
 Only consecutive values are compared. The aggregator finds those that a script replaces by going back.
 """
 
-from typing import Any, Optional
+from typing import Any
 
 from .._base.scalars import cpu_floats
 from .._base.values import number_of
@@ -21,7 +21,7 @@ class LatestValue:
 
     def __init__(self) -> None:
         self._step = -1
-        self._number: Optional[float] = None
+        self._number: float | None = None
         """None for a value on a device, which cannot be read without waiting for it."""
 
     def replace(self, step: int, value: Any) -> bool:

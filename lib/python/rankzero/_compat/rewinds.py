@@ -2,10 +2,11 @@
 
 import json
 import os
+from collections.abc import Callable
 from contextlib import suppress
 from functools import partial, wraps
 from importlib import import_module
-from typing import Any, Callable, List, NamedTuple, Optional
+from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary, ref
 
 from .._base.interrupts import is_foreign
@@ -20,7 +21,7 @@ STATE_FILE = "rankzero_state.json"
 class Tracker(NamedTuple):
     name: str
     """In the names of the frameworks' modules and classes: `wandb` has `WandbLogger` and `WandbCallback`."""
-    run: Callable[[], Optional[Run]]
+    run: Callable[[], Run | None]
     """The run that it logs to in this process."""
     counts_steps: bool
     """The integrations pass the trainer's step as the step."""
@@ -36,7 +37,7 @@ def hook(tracker: Tracker, module: Any) -> None:
 
 def _hook_accelerate(tracker: Tracker, module: Any) -> None:
     """The state gets a file of its own: a registered object would make checkpoints unloadable without it."""
-    waiting: List[Any] = []
+    waiting: list[Any] = []
 
     def save(folder: Any, *_: Any, **__: Any) -> None:
         run = tracker.run()
@@ -93,7 +94,7 @@ def _hook_lightning(tracker: Tracker, module: Any) -> None:
             super().__init__()
             self._logger = ref(logger)
 
-        def run(self) -> Optional[Run]:
+        def run(self) -> Run | None:
             return tracker.run()
 
         def on_train_start(self, trainer: Any, pl_module: Any) -> None:

@@ -3,16 +3,17 @@
 import json
 import math
 import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import product
 from random import Random
-from typing import Any, Callable, Dict, Iterator, List, Mapping, NamedTuple, Sequence, Tuple
+from typing import Any, NamedTuple
 
-Trial = Dict[str, Any]
+Trial = dict[str, Any]
 Fields = Mapping[str, Any]
 
 RANGE = {"min": None, "max": None}
 NORMAL = {"mu": 0, "sigma": 1}
-CONTINUOUS: Dict[str, Tuple[Fields, Callable[[Fields, Random], float]]] = {
+CONTINUOUS: dict[str, tuple[Fields, Callable[[Fields, Random], float]]] = {
     "uniform": (RANGE, lambda p, r: r.uniform(p["min"], p["max"])),
     "log_uniform": (RANGE, lambda p, r: math.exp(r.uniform(p["min"], p["max"]))),
     "log_uniform_values": (RANGE, lambda p, r: math.exp(r.uniform(math.log(p["min"]), math.log(p["max"])))),
@@ -21,7 +22,7 @@ CONTINUOUS: Dict[str, Tuple[Fields, Callable[[Fields, Random], float]]] = {
     "beta": ({"a": 1, "b": 1}, lambda p, r: r.betavariate(p["a"], p["b"])),
 }
 """The fields of each distribution with their defaults, and how to draw from it. Each has a `q_` form."""
-DISTRIBUTIONS: Dict[str, Tuple[Fields, Callable[[Fields, Random], Any]]] = {
+DISTRIBUTIONS: dict[str, tuple[Fields, Callable[[Fields, Random], Any]]] = {
     **CONTINUOUS,
     **{"q_" + name: ({**fields, "q": 1}, draw) for name, (fields, draw) in CONTINUOUS.items()},
     "inv_log_uniform": (RANGE, lambda p, r: math.exp(-r.uniform(p["min"], p["max"]))),
@@ -45,7 +46,7 @@ class SearchError(Exception):
 
 
 class Parameter(NamedTuple):
-    path: Tuple[str, ...]
+    path: tuple[str, ...]
     distribution: str
     fields: Fields
 
@@ -71,11 +72,11 @@ def with_numbers(value: Any, is_float: bool = False) -> Any:
     return value
 
 
-def parse(given: Any, is_grid: bool, path: Tuple[str, ...] = ()) -> List[Parameter]:
+def parse(given: Any, is_grid: bool, path: tuple[str, ...] = ()) -> list[Parameter]:
     """The leaves, in the order of W&B's grid. Raises SearchError for what W&B would refuse."""
     if not isinstance(given, Mapping) or not given:
         raise _invalid(path, "`parameters` must be a dict with at least one entry")
-    found: List[Parameter] = []
+    found: list[Parameter] = []
     for name in sorted(given, key=str):
         one, place = given[name], (*path, str(name))
         if not isinstance(one, Mapping):
@@ -100,7 +101,7 @@ def _implied(one: Fields) -> str:
     return "int_uniform" if all(type(one.get(name)) is int for name in RANGE) else "uniform"
 
 
-def _leaf(path: Tuple[str, ...], one: Fields, is_grid: bool) -> Parameter:
+def _leaf(path: tuple[str, ...], one: Fields, is_grid: bool) -> Parameter:
     kind = str(one.get("distribution") or _implied(one))
     if kind not in DISTRIBUTIONS:
         raise _invalid(path, "'%s' is not one of %s" % (kind, ", ".join(sorted(DISTRIBUTIONS))))

@@ -8,12 +8,13 @@ same trials.
 import json
 import os
 import re
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from glob import escape, glob
 from itertools import count as counter
 from itertools import islice
 from random import Random
-from typing import Any, Dict, Iterator, List, Mapping, NamedTuple, Optional, Tuple
+from typing import Any, NamedTuple
 
 from .._base.bucket_dir import is_bucket_dir
 from .._base.digest import digest_of
@@ -36,10 +37,10 @@ REPEATED_DRAWS_MAX = 10_000
 SEED_VARIABLE = "RANKZERO_SWEEP_SEED"
 """Lightning's first rank starts the others, which run the script again and must draw the same values."""
 
-_searches: Dict[str, Mapping[str, Any]] = {}
-_taken: Dict[str, str] = {}
+_searches: dict[str, Mapping[str, Any]] = {}
+_taken: dict[str, str] = {}
 """The trials that this process knows to be taken, and by whom."""
-_seeds: Dict[int, str] = {}
+_seeds: dict[int, str] = {}
 """By process ID, so that a forked child is another agent."""
 _created = counter()
 _agents = counter()
@@ -60,7 +61,7 @@ class Search(NamedTuple):
     seed: str
 
     @property
-    def limit(self) -> Optional[int]:
+    def limit(self) -> int | None:
         """The number of trials of an agent that is given none."""
         return None if self.config.get("method") == "grid" or "run_cap" in self.config else COUNT
 
@@ -72,7 +73,7 @@ class Search(NamedTuple):
         """The trials of one agent. Each is taken when it is read."""
         return (values for _, values in self.numbered())
 
-    def numbered(self) -> Iterator[Tuple[int, Trial]]:
+    def numbered(self) -> Iterator[tuple[int, Trial]]:
         """Like `untaken`, with the number of each trial in the search."""
         return _untaken(self.key, self._trials())
 
@@ -132,12 +133,12 @@ def create(config: Mapping[str, Any], seed: Any = None) -> str:
     return key
 
 
-def find(key: str) -> Optional[Search]:
+def find(key: str) -> Search | None:
     stored = _searches.get(key) or _load(key)
     return None if stored is None else Search(key, stored["config"], stored["seed"])
 
 
-def _parameters_of(config: Mapping[str, Any]) -> List[Parameter]:
+def _parameters_of(config: Mapping[str, Any]) -> list[Parameter]:
     method = config.get("method", "random")
     if method not in ("grid", "random", "bayes"):
         raise SearchError(
@@ -174,7 +175,7 @@ def _own_seed() -> str:
     return _seeds.setdefault(os.getpid(), os.urandom(16).hex())
 
 
-def _job() -> Optional[str]:
+def _job() -> str | None:
     """What the ranks of this job have in common, or None in a process that is not one of several."""
     facts = read_facts()
     env = with_supervisor_above(os.environ, facts)
@@ -218,7 +219,7 @@ def _store(key: str, stored: Mapping[str, Any]) -> None:
     _in_bucket(os.path.join(folder, "sweep.json"))
 
 
-def _in_bucket(path: str, text: Optional[str] = None) -> Optional[Dict[str, Any]]:
+def _in_bucket(path: str, text: str | None = None) -> dict[str, Any] | None:
     """`shareSearch` of lib/bucket/searches.ts. None without a bucket, or if it is unavailable."""
     parent, name = path.rsplit("/.sweeps/", 1)
     if not is_bucket_dir(parent):
@@ -234,7 +235,7 @@ def _in_bucket(path: str, text: Optional[str] = None) -> Optional[Dict[str, Any]
         return None
 
 
-def _load(key: str) -> Optional[Mapping[str, Any]]:
+def _load(key: str) -> Mapping[str, Any] | None:
     if re.fullmatch(r"[0-9a-f]{8}", key):
         path = os.path.join(_folder(key), "sweep.json")
         with suppress(OSError, ValueError), open(path, "rb") as file:
@@ -244,7 +245,7 @@ def _load(key: str) -> Optional[Mapping[str, Any]]:
     return None
 
 
-def _untaken(key: str, trials: Iterator[Trial]) -> Iterator[Tuple[int, Trial]]:
+def _untaken(key: str, trials: Iterator[Trial]) -> Iterator[tuple[int, Trial]]:
     job, folder = _job(), _folder(key)
     agent = digest_of(_own_seed() if job is None else _launch(job, folder), str(next(_agents)))
     for nth, values in enumerate(trials):

@@ -1,8 +1,9 @@
 """What the stand-ins for other trackers share: what is missing says so once, and never stops training."""
 import os
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from types import FunctionType
-from typing import Any, Iterator, Mapping, Optional
+from typing import Any
 
 from .._base.messages import say_once as say_once
 
@@ -48,7 +49,7 @@ def missing(tracker: str, name: str) -> Missing:
 
 
 @contextmanager
-def environment(values: Mapping[str, Optional[str]]) -> Iterator[None]:
+def environment(values: Mapping[str, str | None]) -> Iterator[None]:
     """For whoever is started meanwhile: what is set already stays, and children of training never see it."""
     fresh = {name: value for name, value in values.items() if value and not os.environ.get(name)}
     os.environ.update(fresh)

@@ -10,13 +10,13 @@ import sys
 import tempfile
 import threading
 from contextlib import suppress
-from typing import Any, Dict
+from typing import Any
 
 from .._base import active_run
 from .._base.process import boot_id
 from .._base.settings import is_switched_off, read_settings
 
-_directories: Dict[int, str] = {}
+_directories: dict[int, str] = {}
 """By process ID, so that a forked child does not remove its parent's."""
 _lock = threading.Lock()
 

@@ -2,11 +2,12 @@
 
 import os
 import time
+from collections.abc import Iterator
 from contextlib import suppress
 from functools import cached_property
 from itertools import compress
 from operator import not_
-from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Tuple, Union
+from typing import Any, NamedTuple
 
 from .._base import active_run
 from .._base.process import read_facts
@@ -22,28 +23,28 @@ from ..reading import RunReader, list_runs
 from .shims import say_once
 from .staging import runs_directory
 
-Json = Dict[str, Any]
-Steps = Optional[Tuple[Optional[int], Optional[int]]]
+Json = dict[str, Any]
+Steps = tuple[int | None, int | None] | None
 
 EXACT_MAX = 2**53
 NAMES_MAX = 200
 
 
 class Series(NamedTuple):
-    steps: List[int]
-    values: List[Any]
+    steps: list[int]
+    values: list[Any]
 
-    def by_step(self) -> Dict[int, Any]:
+    def by_step(self) -> dict[int, Any]:
         return dict(zip(self.steps, self.values))
 
 
-def as_logged(value: Any) -> Union[int, float]:
+def as_logged(value: Any) -> int | float:
     """Metrics are stored as floats, but scripts use a logged integer as an index or a count."""
     number = float(value)
     return int(number) if number.is_integer() and abs(number) < EXACT_MAX else number
 
 
-def _all_as_logged(values: List[Any]) -> List[Any]:
+def _all_as_logged(values: list[Any]) -> list[Any]:
     """`as_logged` for a column. Most have no integer, which is found without a loop in Python."""
     if not any(map(float.is_integer, values)):
         return values
@@ -56,8 +57,8 @@ class Listing:
     def __init__(self, tracker: str) -> None:
         run = active_run.get()
         settle(run, in_status=True)
-        self._dir: Optional[str] = getattr(run, "_dir", None)
-        self.runs: List[StoredRun] = []
+        self._dir: str | None = getattr(run, "_dir", None)
+        self.runs: list[StoredRun] = []
         try:
             readers = list_runs(self._dir)
         except RankzeroError as error:
@@ -76,7 +77,7 @@ class Listing:
                 self.runs.append(stored)
 
     @cached_property
-    def labels(self) -> Dict[str, Json]:
+    def labels(self) -> dict[str, Json]:
         """By run directory."""
         below = [] if self._dir is None else ["--dir", self._dir]
         return {one["dir"]: one for one in ask_json(["--what", "labels", *below])}
@@ -124,26 +125,26 @@ class StoredRun:
         return str(self._labels.get("key") or self.reader.id)
 
     @property
-    def aliases(self) -> List[str]:
+    def aliases(self) -> list[str]:
         return list(self._labels.get("aliases", ()))
 
     @property
     def _labels(self) -> Json:
         return self._listing.labels.get(self.listed["dir"], {})
 
-    def metrics(self) -> Dict[str, Json]:
+    def metrics(self) -> dict[str, Json]:
         """The current status of each metric, by the name that `RunReader.summary` gives it."""
-        found: Dict[str, Json] = {}
+        found: dict[str, Json] = {}
         for one in self.reader.status["metrics"]:
             name = one["metric"]
             if not name.startswith("sys/"):
                 found["%s/role/%s" % (name, one.get("role")) if name in found else name] = one
         return found
 
-    def values(self, metrics: Dict[str, Json], steps: Steps = None) -> Dict[str, Series]:
+    def values(self, metrics: dict[str, Json], steps: Steps = None) -> dict[str, Series]:
         """The merged values of some `metrics()`. Series with equal steps share one list of them."""
         packed = {name: bytearray() for name in metrics}
-        values: Dict[str, List[Any]] = {name: [] for name in metrics}
+        values: dict[str, list[Any]] = {name: [] for name in metrics}
         for name, table, part in self._parts("rows", metrics, steps, "value"):
             packed[name] += table.buffer("step")[part]
             values[name] += _all_as_logged(table.buffer("value")[part].tolist())
@@ -151,11 +152,11 @@ class StoredRun:
         shared = {key: list(map(int, memoryview(key).cast("d"))) for key in set(keys.values())}
         return {name: Series(shared[keys[name]], values[name]) for name in metrics}
 
-    def times(self, metrics: Dict[str, Json], steps: Steps = None) -> Dict[str, Series]:
+    def times(self, metrics: dict[str, Json], steps: Steps = None) -> dict[str, Series]:
         """When some `metrics()` were logged, in Unix milliseconds. A step occurs once per rank."""
         found = {name: Series([], []) for name in metrics}
-        known: Optional[Table] = None
-        rejected: List[Any] = []
+        known: Table | None = None
+        rejected: list[Any] = []
         for name, table, part in self._parts("points", metrics, steps, "time", "superseded", "rejected"):
             if table is not known:
                 known, rejected = table, table["rejected"]
@@ -167,8 +168,8 @@ class StoredRun:
         return found
 
     def _parts(
-        self, what: str, metrics: Dict[str, Json], steps: Steps, *more: str
-    ) -> Iterator[Tuple[str, Table, slice]]:
+        self, what: str, metrics: dict[str, Json], steps: Steps, *more: str
+    ) -> Iterator[tuple[str, Table, slice]]:
         """The rows of each metric, in order. A long series has several parts."""
         if not metrics:
             return
@@ -184,13 +185,13 @@ class StoredRun:
                 if series in names:
                     yield names[series], table, part
 
-    def assets(self) -> Tuple[List[Json], str]:
+    def assets(self) -> tuple[list[Json], str]:
         """The assets, oldest first, and the directory of their contents."""
         found = ask_json(["--what", "assets", "--", self.reader.dir])
         return found["assets"], found["store"]
 
 
-def _series(table: Table) -> Iterator[Tuple[Tuple[str, str], slice]]:
+def _series(table: Table) -> Iterator[tuple[tuple[str, str], slice]]:
     """The rows of each metric and role, in a table that is sorted by both."""
     start = 0
     while start < len(table):

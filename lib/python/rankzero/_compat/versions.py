@@ -4,8 +4,9 @@ import hashlib
 import os
 import re
 import shutil
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from typing import Any, Dict, Iterable, List, Mapping, Optional, Tuple
+from typing import Any
 
 from .._base.digest import digest_of
 from .._base.limits import ARTIFACT_NAME_CHARS_MAX, ASSET_CHUNK_BYTES, ASSET_TYPE_CHARS_MAX
@@ -21,7 +22,7 @@ from .shims import say_once
 
 UNSAFE = r"[%:@/\\\x00-\x1f\x7f-\x9f]|^\s|\s$|^\.(?=\.?$)"
 
-_newest: Dict[str, "Version"] = {}
+_newest: dict[str, "Version"] = {}
 """By name, the last version that this process logged. A lookup waits for it."""
 
 
@@ -55,12 +56,12 @@ class Contents(Assembled):
     """The files and references of one version. As a path, it is a directory of links to the files."""
 
     def __init__(self) -> None:
-        self.files: Dict[str, Any] = {}
+        self.files: dict[str, Any] = {}
         """A path or bytes, by its name in the version."""
-        self.references: List[Dict[str, Any]] = []
-        self._tree: Optional[str] = None
+        self.references: list[dict[str, Any]] = []
+        self._tree: str | None = None
 
-    def add(self, source: Any, name: Optional[str], copy: bool) -> None:
+    def add(self, source: Any, name: str | None, copy: bool) -> None:
         """Adds bytes, a file, or the files of a directory below `name`."""
         if isinstance(source, bytes):
             self._put(name or "data", source)
@@ -75,7 +76,7 @@ class Contents(Assembled):
                     path = staging.copy(path)
             self._put(name or os.path.basename(source), path)
 
-    def refer(self, uri: Any, name: Any = None, size: Optional[int] = None) -> None:
+    def refer(self, uri: Any, name: Any = None, size: int | None = None) -> None:
         self.references.append({"uri": str(uri), "name": str(name) if name else None, "size": size})
 
     def _put(self, name: Any, source: Any) -> None:
@@ -122,14 +123,14 @@ def _inside(name: str) -> str:
 class Version:
     """A version that was logged, and may not be stored yet, or one that was looked up."""
 
-    def __init__(self, run: Run, handle: Optional[Handle] = None, facts: Any = None) -> None:
+    def __init__(self, run: Run, handle: Handle | None = None, facts: Any = None) -> None:
         self.run = run
         self._handle = handle
-        self._facts: Optional[Dict[str, Any]] = facts
-        self._entries: Optional[Dict[str, Dict[str, Any]]] = None
-        self._id: Optional[str] = facts and facts["reference"]
+        self._facts: dict[str, Any] | None = facts
+        self._entries: dict[str, dict[str, Any]] | None = None
+        self._id: str | None = facts and facts["reference"]
 
-    def wait(self, timeout: Optional[float]) -> Optional[str]:
+    def wait(self, timeout: float | None) -> str | None:
         """Returns `name:3`, "" if the version failed, or None on timeout."""
         if self._id is None and self._handle is not None:
             self._id = self._handle._wait(timeout)
@@ -145,7 +146,7 @@ class Version:
         return bool(self.wait(ARTIFACT_IMPLICIT_WAIT_S))
 
     @property
-    def facts(self) -> Dict[str, Any]:
+    def facts(self) -> dict[str, Any]:
         """`Described` of lib/artifact/use.ts. Raises LookupError if the version was not stored."""
         if self._facts is None:
             if not self.is_stored():
@@ -163,7 +164,7 @@ class Version:
         return int(self.facts["numbers"].index(self.facts["version"]))
 
     @property
-    def entries(self) -> Dict[str, Dict[str, Any]]:
+    def entries(self) -> dict[str, dict[str, Any]]:
         if self._entries is None:
             # A list of versions has no entries, and fetches no files from a bucket.
             facts = self.facts if "entries" in self.facts else _describe(self.run, self.id)
@@ -240,7 +241,7 @@ def log(
     return version
 
 
-def find(run: Run, project: Optional[str], name: str, which: Any) -> Version:
+def find(run: Run, project: str | None, name: str, which: Any) -> Version:
     """`which` is an alias, or a position among the project's versions. Raises LookupError."""
     name = safe_name(name)
     if name in _newest:
@@ -254,20 +255,20 @@ def find(run: Run, project: Optional[str], name: str, which: Any) -> Version:
     return Version(run, facts=_describe(run, "%s:%d" % (full, numbers[which])))
 
 
-def logged_by(run: Run, run_dir: str) -> List[Version]:
+def logged_by(run: Run, run_dir: str) -> list[Version]:
     """The versions of the run in `run_dir`, for the caller's `run`. Raises RankzeroError."""
     from .._reader.frames import ask_json  # Lazy, for a fast start-up.
 
     return [Version(run, facts=facts) for facts in ask_json(["--what", "versions", "--", run_dir])]
 
 
-def split(reference: str) -> Tuple[List[str], str]:
+def split(reference: str) -> tuple[list[str], str]:
     """The path segments and the alias of `team/project/name:alias`."""
     path, _, which = reference.partition(":")
     return path.split("/"), which or "latest"
 
 
-def _describe(run: Run, reference: str) -> Dict[str, Any]:
+def _describe(run: Run, reference: str) -> dict[str, Any]:
     """Raises LookupError if there is no such version, and RankzeroError if there may be one."""
     from .._logger.look_up import look_up  # Lazy, for a fast start-up.
 

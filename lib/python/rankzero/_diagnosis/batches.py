@@ -6,7 +6,7 @@ share cannot make their steps look alike.
 
 from collections.abc import Mapping
 from math import isfinite
-from typing import Any, Dict, List, Optional
+from typing import Any
 from zlib import crc32
 
 from . import format
@@ -21,12 +21,12 @@ class BatchCheck:
     def __init__(self, probe: Probe, torch: Any, nonfinite: NonfiniteCheck, replicas: ReplicaCheck) -> None:
         self._probe, self._torch, self._nonfinite, self._replicas = probe, torch, nonfinite, replicas
         self._readings = Readings()
-        self._steps: List[Optional[int]] = []
+        self._steps: list[int | None] = []
         """The checksum of each step so far. None: it has no batch, or too many."""
-        self._local_sums: List[Any] = []
+        self._local_sums: list[Any] = []
         self._crc = self._count = 0
-        self._state_at_batch: Optional[int] = None
-        self._random: Optional[int] = None
+        self._state_at_batch: int | None = None
+        self._random: int | None = None
         """The state of the random number generator, if a step has drawn from it after loading its batch."""
         self._device: Any = None
         self._shape: Any = None
@@ -68,7 +68,7 @@ class BatchCheck:
                 crc = crc if values is None else crc32(repr(values.tolist()).encode(), crc)
         return crc
 
-    def _random_state(self) -> Optional[int]:
+    def _random_state(self) -> int | None:
         torch, device = self._torch, self._device
         if device is None or (device.type == "cuda" and torch.cuda.is_current_stream_capturing()):
             return None
@@ -96,7 +96,7 @@ class BatchCheck:
             if any(self._steps):
                 self._report(trainable(optimizer))
 
-    def _report(self, parameters: List[Any]) -> None:
+    def _report(self, parameters: list[Any]) -> None:
         torch, model = self._torch, self._replicas.model_of(parameters)
         group = self._replicas.peers_of(model) if model is not None else self._fsdp_group(parameters)
         averaged = None
@@ -116,7 +116,7 @@ class BatchCheck:
         self._readings.read([averaged, *self._local_sums], emit)
         self._local_sums = []
 
-    def _fsdp_group(self, parameters: List[Any]) -> Optional[Dict[str, int]]:
+    def _fsdp_group(self, parameters: list[Any]) -> dict[str, int] | None:
         """The ranks of a model that FSDP2 shards and that is parallel in no other way."""
         mesh = getattr(parameters[0], "device_mesh", None) if parameters else None
         if mesh is None or not self._probe.counters[format.FORWARDS]:
@@ -133,7 +133,7 @@ class BatchCheck:
         return group_of(mesh.mesh.flatten().tolist())
 
 
-def _parts_of(value: Any) -> List[Any]:
+def _parts_of(value: Any) -> list[Any]:
     """The value and what its containers hold, breadth first."""
     parts = [value]
     for part in parts:

@@ -11,7 +11,8 @@ from .imports import when_imported
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from typing import Any, Callable, Mapping
+    from collections.abc import Callable, Mapping
+    from typing import Any
 
 MARK = "RANKZERO_PROBE"
 """`<pid>|<signature>|<directory>` of the probe of this process or its nearest ancestor."""

@@ -1,7 +1,7 @@
 """Keeps the CUDA calls of the probe's thread from invalidating a graph that another thread is capturing."""
 
 import sys
-from typing import Any, List
+from typing import Any
 
 from .._base.interrupts import raise_if_foreign
 
@@ -9,7 +9,7 @@ RELAXED = 2
 """`cudaStreamCaptureModeRelaxed`."""
 
 
-def devices_in_use(torch: Any) -> List[int]:
+def devices_in_use(torch: Any) -> list[int]:
     """Any call on another device would create a context, which takes hundreds of megabytes of its memory."""
     return [each for each in range(torch._C._cuda_getDeviceCount()) if torch._C._cuda_hasPrimaryContext(each)]
 

@@ -5,7 +5,8 @@ with every update, or if they are logged at intervals and have advanced exactly 
 """
 
 from collections import deque
-from typing import Any, Callable, Deque, List, Optional, Tuple
+from collections.abc import Callable
+from typing import Any
 
 from .._base.trainers import TrainerStep
 from . import format
@@ -22,16 +23,16 @@ class ChartSteps:
     def __init__(self, probe: Probe, script: Callable[[], Any]) -> None:
         """`script` returns the `UpdateSteps` of the process's run, or None."""
         self._probe, self._counters, self._script = probe, probe.counters, script
-        self.trainer: Optional[TrainerStep] = None
-        self._history: Deque[Tuple[int, int]] = deque(maxlen=STEP_HISTORY)
+        self.trainer: TrainerStep | None = None
+        self._history: deque[tuple[int, int]] = deque(maxlen=STEP_HISTORY)
         """The latest updates that have a step of the script, each with that step."""
         self._update = self._step = -1
         """The last entry of the history."""
         self._increases = 0
         self._is_steady = False
-        self._line: Optional[Tuple[int, int, bool]] = None
+        self._line: tuple[int, int, bool] | None = None
         """The published offset and stride, and whether they are the trainer's."""
-        self._unsent: List[str] = []
+        self._unsent: list[str] = []
         self._send_until = 0
         probe.before_record = self._before_record
 

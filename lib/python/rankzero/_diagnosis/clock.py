@@ -7,9 +7,10 @@ counts nothing, and a rank that has skipped a step catches up with its next one.
 
 import os
 import sys
+from collections.abc import Callable, Iterable
 from functools import partial
 from importlib import import_module
-from typing import Any, Callable, Iterable, List, Optional
+from typing import Any
 from weakref import WeakKeyDictionary, ref
 
 from .._base import ticks
@@ -43,10 +44,10 @@ class Clock:
         self._world_size = 0
         self._is_from_run = self._is_installed = self._is_off = False
         self._has_compiled_autograd = False
-        self._default_group: Optional[Callable[[], Any]] = None
+        self._default_group: Callable[[], Any] | None = None
         self._models: WeakKeyDictionary[Any, Passes] = WeakKeyDictionary()
-        self._optimizers: WeakKeyDictionary[Any, List[Passes]] = WeakKeyDictionary()
-        self._handles: List[Any] = []
+        self._optimizers: WeakKeyDictionary[Any, list[Passes]] = WeakKeyDictionary()
+        self._handles: list[Any] = []
 
     def publish_to(self, current: Any) -> None:
         """Under `rankzero run`, the logger has another copy of the package, with a counter of its own."""
@@ -119,7 +120,7 @@ class Clock:
         if most and not self._is_off:
             self.current[0] += most
 
-    def _sources_of(self, optimizer: Any) -> List[Passes]:
+    def _sources_of(self, optimizer: Any) -> list[Passes]:
         parameters = [each for group in optimizer.param_groups for each in group["params"]]
         sources = [each for each in self._models.values() if not each.members.isdisjoint(map(id, parameters))]
         sharded = next(filter(self._is_sharded_over_all, parameters), None)
@@ -182,7 +183,7 @@ class Clock:
         ranks = root.process_group.size() * (1 if replicas is None else replicas.size())
         return self._add_model(root, ranks if root._comm_hook is None else -1, [*flat, *originals])
 
-    def _add_model(self, model: Any, ranks: int, parameters: List[Any]) -> Passes:
+    def _add_model(self, model: Any, ranks: int, parameters: list[Any]) -> Passes:
         passes = self._models[model] = self._new_passes(ranks, parameters)
         self._optimizers.clear()
         return passes

@@ -10,7 +10,8 @@ import os
 import sys
 import threading
 import time
-from typing import Any, Callable, Dict, List, Optional
+from collections.abc import Callable
+from typing import Any, Optional
 
 from .._base.interrupts import suppress_own
 from .._base.patches import replace
@@ -80,8 +81,8 @@ class Crashes:
         self._pid = os.getpid()
         # An exception that is being handled around the training is no failure: `except ImportError: train()`.
         self._handled = [_identify(sys.exc_info()[1])]
-        self._reported: Optional[Dict[str, Any]] = None
-        self._exiting: Optional[Dict[str, Any]] = None
+        self._reported: dict[str, Any] | None = None
+        self._exiting: dict[str, Any] | None = None
         """The last call of `sys.exit()`. It is reported at the exit, because it may be caught."""
         self._is_released = False
 
@@ -151,7 +152,7 @@ class Crashes:
             error.__context__ = sys.exc_info()[1]
             self._exiting = self._record(error, stack)
 
-    def on_exit(self, status: Optional[int] = None) -> None:
+    def on_exit(self, status: int | None = None) -> None:
         """`status` is that of `os._exit()`. The interpreter shows its own to nobody."""
         error = sys.exc_info()[1]
         if status and error is not None and _identify(error) not in self._handled:
@@ -161,12 +162,12 @@ class Crashes:
         self._exiting = None
         self._probe.emit("exit", exit=None if status is None else int(status) & 255)
 
-    def _record(self, error: BaseException, stack: Optional[List[Any]] = None) -> Dict[str, Any]:
+    def _record(self, error: BaseException, stack: list[Any] | None = None) -> dict[str, Any]:
         is_handled = _identify(error.__context__) in self._handled
         now = round(time.time() * 1000)
         return {"at": now, "step": self._probe.step, **describe(error, stack, with_context=not is_handled)}
 
-    def _report(self, record: Dict[str, Any], uncaught: bool) -> None:
+    def _report(self, record: dict[str, Any], uncaught: bool) -> None:
         earlier = self._reported
         if record["exit"] == 0:
             if earlier is not None and not earlier["uncaught"]:
@@ -184,12 +185,12 @@ class Crashes:
         self._probe.emit("crash", **self._reported)
 
 
-def _identify(error: Optional[BaseException]) -> Any:
+def _identify(error: BaseException | None) -> Any:
     """Tells exceptions apart without keeping them alive."""
     return id(error), type(error), id(getattr(error, "args", None))
 
 
-def _callers() -> List[Any]:
+def _callers() -> list[Any]:
     """(frame, line) of the script's stack, outermost first, without rankzero's wrappers."""
     package = os.path.dirname(os.path.dirname(__file__)) + os.sep
     frame: Any = sys._getframe()

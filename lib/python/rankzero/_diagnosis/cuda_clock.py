@@ -6,22 +6,23 @@ two events is what that phase cost the device: nothing if it still had work queu
 """
 
 from collections import deque
-from typing import Any, Deque, Dict, List, Optional, Sequence, Tuple
+from collections.abc import Sequence
+from typing import Any
 
 from .._base.device import never_free
 from .limits import CUDA_FULL_STEPS, CUDA_MARK_S, CUDA_MARKS_MAX, CUDA_MARKS_SHARE, CUDA_STRIDE_MAX, GC_S_MIN
 from .timing import COMPILE, COMPUTE, DATA, GC, STREAM, WAIT, Sample
 
-StepEnd = Tuple[int, int, int]
+StepEnd = tuple[int, int, int]
 """The first step that a sample stands for, the number of steps, and the marks of the measured one."""
-Mark = Tuple[Any, Optional[int], float, Optional[StepEnd]]
+Mark = tuple[Any, int | None, float, StepEnd | None]
 """An event, the phase that it ends (None if unknown), the seconds of GC in that phase, and a step's end."""
 
 GOLDEN_RATIO = 0.6180339887498949
 """The fractions of its multiples choose the measured steps. They fall evenly on the places of any period,
 with small gaps, and a rank with a short stride measures all the steps that one with a longer stride does."""
 
-_free: Dict[Any, List[Any]] = {}
+_free: dict[Any, list[Any]] = {}
 """Unused events by device. None is destroyed, since `cudaEventDestroy` can block while it holds the GIL."""
 
 
@@ -32,17 +33,17 @@ class CudaClock:
         self.stream: Any = None
         """The training stream. None while the current step is not measured."""
         self._free = _free.setdefault(device, [])
-        self._phases: List[int] = []
-        self._marks: Deque[Mark] = deque()
+        self._phases: list[int] = []
+        self._marks: deque[Mark] = deque()
         self._gc_before = 0.0
         self._count = self._passed = 0
         self._stride = 1.0
         self._mean_marks = self._mean_wall = 0.0
-        self._sampled_to: Optional[int] = None
+        self._sampled_to: int | None = None
         self._previous: Any = None
         """The last event that the device has passed."""
         self._seconds = [0.0] * (STREAM + 1)
-        self._finished: List[Sample] = []
+        self._finished: list[Sample] = []
 
     def enter(self, phase: int) -> None:
         phases = self._phases
@@ -68,7 +69,7 @@ class CudaClock:
         """Takes no sample of the current step, because some of it cannot be measured."""
         self.stream = None
 
-    def end_step(self, step: int, is_whole: bool) -> List[Sample]:
+    def end_step(self, step: int, is_whole: bool) -> list[Sample]:
         """Returns the samples that the device has finished. `is_whole`: the start of this step is known."""
         self._phases.clear()
         following = step + 1
@@ -87,12 +88,12 @@ class CudaClock:
             self._count = 0
         return self.collect()
 
-    def collect(self) -> List[Sample]:
+    def collect(self) -> list[Sample]:
         self._read()
         finished, self._finished = self._finished, []
         return finished
 
-    def position(self) -> Tuple[int, Optional[int]]:
+    def position(self) -> tuple[int, int | None]:
         """The number of events that the device has passed, and the phase that it is in, if that is known.
 
         Another thread may call this while the training thread is blocked.
@@ -111,7 +112,7 @@ class CudaClock:
             self._free.append(self._previous)
             self._previous = None
 
-    def _mark(self, phase: Optional[int], end: Optional[StepEnd] = None) -> None:
+    def _mark(self, phase: int | None, end: StepEnd | None = None) -> None:
         free, marks = self._free, self._marks
         if not free:
             self._read()

@@ -5,8 +5,9 @@ import json
 import mmap
 import os
 import struct
-from functools import lru_cache
-from typing import Any, Mapping, Tuple
+from collections.abc import Mapping
+from functools import cache
+from typing import Any
 
 from .._base.bounded_io import answers
 from .._base.interrupts import raise_if_foreign, suppress_own
@@ -15,7 +16,7 @@ from . import format
 from .limits import RECORD_BYTES_MAX, RECORDS_FILE_BYTES
 
 
-@lru_cache(maxsize=None)
+@cache
 def responds(directory: str) -> bool:
     """RANKZERO_SHM_DIR may be on a disk, and touching one that hangs would stop the script."""
     return is_in_memory(directory) or answers(directory)
@@ -84,7 +85,7 @@ class ProbeFiles:
             os.close(fd)
 
 
-def read_counters(directory: str) -> Tuple[float, ...]:
+def read_counters(directory: str) -> tuple[float, ...]:
     """The counters of another process's probe. Empty if it is gone."""
     try:
         with open(os.path.join(directory, format.COUNTERS_FILE), "rb") as file:

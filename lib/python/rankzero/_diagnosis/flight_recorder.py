@@ -7,7 +7,7 @@ import json
 import os
 import sys
 from math import prod
-from typing import Any, Dict, List, Optional
+from typing import Any
 
 from .._base.interrupts import raise_if_foreign
 from .process_groups import backend_names, members_of, registry
@@ -18,7 +18,7 @@ DEFAULT_SIZE = "2000"
 EQUAL_SIZES = ("all_reduce", "broadcast")
 """Collectives to which all ranks must pass the same number of values."""
 
-Entry = Dict[str, Any]
+Entry = dict[str, Any]
 
 
 def _size_variable(torch: Any) -> str:
@@ -32,7 +32,7 @@ def turn_on(torch: Any) -> None:
         os.environ[_size_variable(torch)] = DEFAULT_SIZE
 
 
-def why_off(torch: Any) -> Optional[str]:
+def why_off(torch: Any) -> str | None:
     """Why NCCL's collectives are not recorded. None if they are, or if the job uses no NCCL."""
     if not any(name.startswith("nccl") for name in backend_names()):
         return None
@@ -43,7 +43,7 @@ def why_off(torch: Any) -> Optional[str]:
     return "it is off in this PyTorch; set %s=%s" % (_size_variable(torch), DEFAULT_SIZE) if is_off else None
 
 
-def pending_collective() -> Dict[str, Any]:
+def pending_collective() -> dict[str, Any]:
     """Returns `{"pending": collective or None}`, or `{}` if that is unknown. NCCL queries its events."""
     try:
         native = sys.modules["torch"]._C._distributed_c10d
@@ -62,7 +62,7 @@ def pending_collective() -> Dict[str, Any]:
         return {}
 
 
-def _dumps_by_backend(native: Any) -> List[bytes]:
+def _dumps_by_backend(native: Any) -> list[bytes]:
     """Each backend has a recorder of its own. Earlier versions have only Gloo's, and take no name."""
     dump = getattr(native, "_dump_fr_trace_json", None)
     try:
@@ -72,7 +72,7 @@ def _dumps_by_backend(native: Any) -> List[bytes]:
         return [native._dump_fr_trace_json(True, False)]
 
 
-def _unfinished(entries: List[Entry]) -> List[Entry]:
+def _unfinished(entries: list[Entry]) -> list[Entry]:
     """Gloo only retires entries. NCCL completes them first, and its watchdog retires them later."""
     active = []
     overtaken = set()
@@ -87,7 +87,7 @@ def _unfinished(entries: List[Entry]) -> List[Entry]:
     return active
 
 
-def _describe(entry: Entry) -> Dict[str, Any]:
+def _describe(entry: Entry) -> dict[str, Any]:
     group = entry["process_group"][0]
     # Such as "gloo:all_reduce" or "nccl:send 0->1".
     name = entry["profiling_name"].rpartition(":")[2].partition(" ")[0]

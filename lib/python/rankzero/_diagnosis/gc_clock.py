@@ -7,14 +7,15 @@ arrives during a collection. Dynamo would also try to compile it. So the callbac
 
 import gc
 from collections import deque
+from collections.abc import Iterator
 from functools import partial
 from itertools import accumulate, repeat
 from operator import itemgetter, sub
 from time import perf_counter
-from typing import Any, Deque, Iterator
+from typing import Any
 
 
-def _callback(phase: str, values: Iterator[float], latest: Deque[float]) -> Any:
+def _callback(phase: str, values: Iterator[float], latest: deque[float]) -> Any:
     """A `callback(phase, info)` that stores the next value in `latest` whenever this phase occurs."""
     # setattr(target, phase, info) calls next(target, info). For the other phase, it sets a plain attribute.
     target = type("GcPhase", (map,), {phase: property(None, next)})
@@ -23,9 +24,9 @@ def _callback(phase: str, values: Iterator[float], latest: Deque[float]) -> Any:
 
 class GcClock:
     def __init__(self) -> None:
-        self.seconds: Deque[float] = deque([0.0], maxlen=1)
+        self.seconds: deque[float] = deque([0.0], maxlen=1)
         """Its only item is the total of all finished collections."""
-        started: Deque[float] = deque([perf_counter()], maxlen=1)
+        started: deque[float] = deque([perf_counter()], maxlen=1)
         now = iter(perf_counter, None)
         durations = map(sub, now, map(itemgetter(0), repeat(started)))
         self._callbacks = [

@@ -1,8 +1,9 @@
 """The part of a probe that exists once the process uses CUDA: its clock, its graphs and its streams."""
 
 import os
+from collections.abc import Callable
 from threading import Lock
-from typing import Any, Callable, Dict, Set, Tuple
+from typing import Any
 from weakref import WeakKeyDictionary
 
 from .._base.interrupts import raise_if_foreign
@@ -26,7 +27,7 @@ class Graph:
         self.has_collectives = False
 
 
-_streams: Set[Tuple[int, int]] = set()
+_streams: set[tuple[int, int]] = set()
 """The ID and device of each of PyTorch's own streams that this process has made current."""
 _graphs: "WeakKeyDictionary[Any, Graph]" = WeakKeyDictionary()
 """They outlive a probe, since a process may replay them in its next run."""
@@ -132,7 +133,7 @@ class Gpu:
         for optimizer in [] if result is FAILED else list(self._replayed.optimizers):
             self._on_step(optimizer)
 
-    def _describe(self, record: Dict[str, Any], may_query: bool) -> None:
+    def _describe(self, record: dict[str, Any], may_query: bool) -> None:
         """Runs in the probe's thread while the main thread is blocked. See record/stacks.ts."""
         record["device"] = {"state": "queued"}
         if "graphs" in self._probe.disabled and record.get("pending", True) is None:
@@ -153,11 +154,11 @@ class Gpu:
             state = "queued" if phase in (None, STREAM) else "waiting" if phase == WAIT else "computing"
         record["device"] = {"state": state, "passed": passed}
 
-    def _used_streams(self) -> Set[Tuple[int, int]]:
+    def _used_streams(self) -> set[tuple[int, int]]:
         devices = devices_in_use(self._torch)
         return {*((0, each) for each in devices), *(each for each in list(_streams) if each[1] in devices)}
 
-    def _is_idle(self, place: Tuple[int, int]) -> bool:
+    def _is_idle(self, place: tuple[int, int]) -> bool:
         cuda = self._torch.cuda
         stream = cuda.Stream(stream_id=place[0], device_index=place[1], device_type=CUDA)
         cuda.set_stream(stream)

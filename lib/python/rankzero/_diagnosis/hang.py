@@ -11,7 +11,7 @@ import sys
 import threading
 import time
 from types import FrameType
-from typing import Any, Dict, Tuple
+from typing import Any
 
 from . import format
 from .capture_mode import relax_this_thread
@@ -82,7 +82,7 @@ class Responder:
         if self._listener.close() and self._dump >= 0:
             os.close(self._dump)
 
-    def _answer(self) -> Dict[str, Any]:
+    def _answer(self) -> dict[str, Any]:
         before = self._position()
         time.sleep(BLOCKED_S)
         is_blocked = self._position() == before and not self._is_exiting
@@ -93,14 +93,14 @@ class Responder:
             self._probe.fire("stack", record, may_query)
         return record
 
-    def _position(self) -> Tuple[Any, ...]:
+    def _position(self) -> tuple[Any, ...]:
         """Refers to no frame, since that would keep the frame's tensors alive."""
         frame, counters = main_frame(), self._probe.counters
         place = (id(frame.f_code), frame.f_lasti) if frame is not None else None
         return place, counters[format.STEPS], counters[format.COLLECTIVES]
 
 
-def _describe_threads() -> Dict[str, Any]:
+def _describe_threads() -> dict[str, Any]:
     """Returns before anything slow, since a frame keeps its tensors alive."""
     threads = {thread: frames_from(frame) for thread, frame in sys._current_frames().items()}
     del threads[threading.get_ident()]
@@ -114,7 +114,7 @@ def _describe_threads() -> Dict[str, Any]:
     }
 
 
-def _uses(frame: FrameType, names: Tuple[str, ...]) -> bool:
+def _uses(frame: FrameType, names: tuple[str, ...]) -> bool:
     """Whether the current line uses one of these names. Built-in functions have no frame to recognize."""
     if not set(names) & set(frame.f_code.co_names):
         return False

@@ -1,8 +1,9 @@
 """Installs the patches of patch_table.py, once per process. They do nothing while it has no probe."""
 
 import sys
+from collections.abc import Callable
 from functools import partial
-from typing import Any, Callable, Dict, Optional, Tuple
+from typing import Any
 
 from .._base.interrupts import raise_if_foreign, suppress_own
 from .._base.patches import replace
@@ -24,16 +25,16 @@ class TorchHooks:
     def __init__(
         self,
         torch: Any,
-        on_group: Callable[[Optional[Tuple[int, int]]], None],
+        on_group: Callable[[tuple[int, int] | None], None],
         on_step: Callable[[], None],
         script: Callable[[], Any],
     ) -> None:
         """`on_group` and `on_step` may start a probe and attach it. `on_step` is for the first step only."""
         self._torch, self._on_group, self._on_step = torch, on_group, on_step
         self._script = script
-        self._training: Optional[Training] = None
+        self._training: Training | None = None
         self._has_stepped = self._has_methods = self._has_cuda = False
-        self._skipped: Dict[str, object] = {}
+        self._skipped: dict[str, object] = {}
         """The checks that lack a patch. Every probe of the process lists them."""
         try:
             self._patcher = Patcher(torch)
@@ -109,12 +110,12 @@ class TorchHooks:
                 self._skip,
             )
 
-    def _observers(self, name: str) -> Tuple[Before, After]:
+    def _observers(self, name: str) -> tuple[Before, After]:
         check, is_cuda = CHECKS[name], name in CUDA_OBSERVERS
         on_enter: Any = getattr(Gpu if is_cuda else Training, "enter_" + name, lambda *_: True)
         on_leave: Any = getattr(Gpu if is_cuda else Training, "leave_" + name, None)
 
-        def before(target: Any) -> Optional[Training]:
+        def before(target: Any) -> Training | None:
             training = self._training
             try:
                 if training is not None and compiled_step.optimizer is not None:
@@ -189,7 +190,7 @@ class TorchHooks:
             if getattr(module, name, None) is original:
                 setattr(module, name, wrapper)
 
-    def _set_group(self, state: int, place: Callable[[], Tuple[int, int]]) -> None:
+    def _set_group(self, state: int, place: Callable[[], tuple[int, int]]) -> None:
         group = None
         with suppress_own(Exception):  # The arguments are optional.
             group = place()

@@ -1,17 +1,19 @@
 """The identity of a probe: which rank of which job this process is."""
 
+import itertools
 import os
 import re
 import sys
 import time
-from typing import Any, Dict, Mapping, Optional, Tuple
+from collections.abc import Mapping
+from typing import Any
 
 from .._base.process import host_name, proc_file, read_facts
 from .._rank.detect import DEFAULT_ROLE, SINGLE, identify
 from .._rank.launchers import LAUNCHER_NAMES
 from .._rank.role import role_of
 
-Fields = Dict[str, Any]
+Fields = dict[str, Any]
 
 LAUNCHER_MODULES = re.compile(
     r"torch\.distributed\.(run|launch)|(accelerate\.commands|deepspeed\.launcher|horovod\.runner)\.[\w.]+"
@@ -20,7 +22,7 @@ FROM_ORIGIN = ("rank", "worldSize", "localRank", "meeting", "job", "dir", "mesh"
 """The fields that a journal's origin and a probe's identity share."""
 
 
-def from_environment(group: Optional[Tuple[int, int]] = None) -> Tuple[Fields, bool]:
+def from_environment(group: tuple[int, int] | None = None) -> tuple[Fields, bool]:
     """The identity of a process that has not called `init()`, and whether a launcher gave it a rank.
 
     Args:
@@ -64,7 +66,7 @@ def from_origin(origin: Mapping[str, Any], env: Mapping[str, str]) -> Fields:
     }
 
 
-def of_new_group(known: Mapping[str, Any], group: Tuple[int, int]) -> Optional[Fields]:
+def of_new_group(known: Mapping[str, Any], group: tuple[int, int]) -> Fields | None:
     """What changes when a process that `init()` took for a whole job becomes a rank. None if nothing does."""
     rank, world_size = group
     is_whole_job = known["worldSize"] == 1 and known["role"] == DEFAULT_ROLE and not known["pool"]
@@ -106,4 +108,4 @@ def is_launcher() -> bool:
     if script != "-m":
         return script in LAUNCHER_NAMES
     words = getattr(sys, "orig_argv", None) or proc_file("self/cmdline").split("\0")
-    return any(flag == "-m" and LAUNCHER_MODULES.fullmatch(name) for flag, name in zip(words, words[1:]))
+    return any(flag == "-m" and LAUNCHER_MODULES.fullmatch(name) for flag, name in itertools.pairwise(words))

@@ -9,8 +9,9 @@ import os
 import signal
 import sys
 import threading
+from collections.abc import Callable
 from types import BuiltinFunctionType, FrameType
-from typing import Any, Callable, Dict, List, Optional
+from typing import Any
 
 from .._base.interrupts import raise_if_foreign, suppress_own
 
@@ -29,7 +30,7 @@ class Listener:
     def __init__(self, fifo: str, output: str, answer: Callable[[], Any]) -> None:
         """What `answer` returns replaces the file `output`, as JSON."""
         self._output, self._answer = output, answer
-        self._ended: Optional[threading.Event] = None
+        self._ended: threading.Event | None = None
         os.mkfifo(fifo, 0o600)
         # Also opened for writing, so that a read blocks instead of returning EOF between requests.
         self._fifo = os.open(fifo, os.O_RDWR)
@@ -95,20 +96,20 @@ def private(path: str, flags: int) -> int:
     return os.open(path, flags, 0o600)
 
 
-def main_frame() -> Optional[FrameType]:
+def main_frame() -> FrameType | None:
     return sys._current_frames().get(threading.main_thread().ident or 0)
 
 
-def frames_from(frame: Optional[FrameType]) -> List[FrameType]:
+def frames_from(frame: FrameType | None) -> list[FrameType]:
     """Outermost first."""
-    frames: List[FrameType] = []
+    frames: list[FrameType] = []
     while frame is not None and len(frames) < FRAMES_MAX:
         frames.append(frame)
         frame = frame.f_back
     return frames[::-1]
 
 
-def stack_of(frames: List[FrameType]) -> List[Dict[str, Any]]:
+def stack_of(frames: list[FrameType]) -> list[dict[str, Any]]:
     places = [(each.f_code.co_filename, each.f_lineno or 0, each.f_code.co_name) for each in frames]
     return [
         {"file": file[-NAME_CHARS_MAX:], "line": line, "function": name[:NAME_CHARS_MAX]}

@@ -6,7 +6,7 @@ Each worker listens on the FIFO `worker-<pid>` in its rank's probe. An abort end
 import json
 import os
 import time
-from typing import Any, Dict, List
+from typing import Any
 
 from .._base.interrupts import raise_if_foreign, suppress_own
 from .._base.patches import replace
@@ -48,13 +48,13 @@ def _is_other_process(pid: int) -> bool:
     return pid != os.getpid()
 
 
-def _own_stack() -> List[Dict[str, Any]]:
+def _own_stack() -> list[dict[str, Any]]:
     """A forked worker still has the frames of its rank below its own."""
     frames = stack_of(frames_from(main_frame()))
     return frames[next((at for at, each in enumerate(frames) if each["function"] == "_worker_loop"), 0) :]
 
 
-def awaited_stack(directory: str, batches: Any) -> List[Dict[str, Any]]:
+def awaited_stack(directory: str, batches: Any) -> list[dict[str, Any]]:
     """The frames of the worker whose batch the iterator `batches` needs next. Empty if there is none."""
     with suppress_own(Exception):
         worker = batches._workers[batches._task_info[batches._rcvd_idx][0]]

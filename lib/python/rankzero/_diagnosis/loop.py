@@ -1,7 +1,8 @@
 """The one optimizer hook and the one DataLoader hook of a process. Their listeners must not raise."""
 
 import sys
-from typing import Any, Callable, List, Optional, Tuple
+from collections.abc import Callable
+from typing import Any
 from weakref import ref
 
 from .patching import After, Before, Disable, Patcher, apply
@@ -13,7 +14,7 @@ class CompiledStep:
     Dynamo replays an assignment after its graph, without a graph break or a guard on the value.
     """
 
-    optimizer: Optional[Callable[[], Any]] = None
+    optimizer: Callable[[], Any] | None = None
     """A weak reference, until the probe's next eager hook ends the step."""
     was_seen = False
 
@@ -23,8 +24,8 @@ def unknown() -> None:
 
 
 compiled_step = CompiledStep()
-_on_step: List[Callable[[Any], None]] = []
-_on_batch: List[Tuple[Before, After]] = []
+_on_step: list[Callable[[Any], None]] = []
+_on_batch: list[tuple[Before, After]] = []
 
 
 def watch_steps(patcher: Patcher, listener: Callable[[Any], None], disable: Disable) -> None:
@@ -60,7 +61,7 @@ def _is_inner_call(optimizer: Any) -> bool:
 def watch_batches(patcher: Patcher, before: Before, after: After, disable: Disable) -> None:
     """Calls the listeners around `__next__` of a DataLoader, as `Patcher.surround` does."""
 
-    def after_all(tokens: List[Any], batch: Any) -> None:
+    def after_all(tokens: list[Any], batch: Any) -> None:
         for (_, each), token in zip(_on_batch, tokens):
             each(token, batch)
 

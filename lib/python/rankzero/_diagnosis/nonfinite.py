@@ -11,7 +11,7 @@ that model. Only the aggregator knows if a divergence ends the job.
 
 from functools import partial
 from math import isfinite, isnan
-from typing import Any, Dict, List, NamedTuple, Optional
+from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary, WeakSet, finalize
 
 from . import format
@@ -34,11 +34,11 @@ from .tensors import (
 class _Damage:
     """The latest consecutive steps that have left a parameter non-finite."""
 
-    onset: Optional[Dict[str, Any]] = None
+    onset: dict[str, Any] | None = None
     """What was known in the first of them. None while the parameter is intact."""
     nan_steps = 0
     """Those at the end that have left a NaN. A model can keep training with an infinite bias."""
-    last_step: Optional[int] = None
+    last_step: int | None = None
     last_reading = 0
     """The number of readings of all parameters, up to its latest one."""
     longest_gap = 0
@@ -59,8 +59,8 @@ class _Gradient:
 class _Verdict:
     """What the readings of one parameter have shown. They may arrive after the parameter is gone."""
 
-    finite_step: Optional[int] = None
-    since: Optional[int] = None
+    finite_step: int | None = None
+    since: int | None = None
     """The first of the latest consecutive steps with a non-finite local gradient."""
     was_finite = False
 
@@ -78,14 +78,14 @@ class NonfiniteCheck:
         self._probe, self._torch = probe, torch
         self._readings = Readings()
         self._hooks = GradientHooks(torch, probe)
-        self._watches: WeakKeyDictionary[Any, Optional[_Watch]] = WeakKeyDictionary()
-        self._main: Optional[_Verdict] = None
+        self._watches: WeakKeyDictionary[Any, _Watch | None] = WeakKeyDictionary()
+        self._main: _Verdict | None = None
         self._fsdp_groups: WeakSet[Any] = WeakSet()
         self.local_sum: Any = None
         """The sum of the local gradients of the step that has just ended, as `Readings` takes it, or None."""
         self._was_damaged = self._was_freed = False
         self._reading_count = 0
-        self._diverged: Dict[_Damage, Dict[str, Any]] = {}
+        self._diverged: dict[_Damage, dict[str, Any]] = {}
         """The onset for each parameter that has stayed NaN and is still in use, oldest first."""
         self._lag = 0
         """With several optimizers, a step is known to be finite only when the next one ends."""
@@ -105,7 +105,7 @@ class NonfiniteCheck:
     def _on_exit(self) -> None:
         self._readings.poll()
 
-    def _choose(self, parameters: List[Any]) -> Any:
+    def _choose(self, parameters: list[Any]) -> Any:
         usable = [
             each for each in parameters if is_plain(self._torch, _local(each)) and each.is_floating_point()
         ]
@@ -116,7 +116,7 @@ class NonfiniteCheck:
                 return each
         return min(usable, key=lambda each: each.numel(), default=None)
 
-    def _watch_of(self, optimizer: Any, is_main: bool) -> Optional[_Watch]:
+    def _watch_of(self, optimizer: Any, is_main: bool) -> _Watch | None:
         if optimizer not in self._watches:
             # Megatron's optimizers hold copies in fp32, which need no gradient of their own.
             everything = [each for group in optimizer.param_groups for each in group["params"]]
@@ -130,7 +130,7 @@ class NonfiniteCheck:
             self._watches[optimizer] = watch
         return self._watches[optimizer]
 
-    def _gradient_of(self, parameter: Any) -> Optional[_Gradient]:
+    def _gradient_of(self, parameter: Any) -> _Gradient | None:
         if parameter is None:
             return None
         load_kernels(self._torch, _local(parameter).device)
@@ -143,7 +143,7 @@ class NonfiniteCheck:
                 source = getattr(each, "_unsharded_param", None)
         if source is None or not is_plain(self._torch, source) or not source.requires_grad:
             return None
-        gradient: Optional[_Gradient] = self._hooks.state_of(source)
+        gradient: _Gradient | None = self._hooks.state_of(source)
         if gradient is None:
             gradient = _Gradient()
             self._hooks.add(

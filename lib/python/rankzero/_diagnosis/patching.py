@@ -2,10 +2,11 @@
 
 import os
 import sys
+from collections.abc import Callable
 from functools import partial, reduce
 from inspect import isfunction, signature, unwrap
 from types import CodeType, SimpleNamespace
-from typing import Any, Callable, List
+from typing import Any
 
 from .._base.interrupts import raise_if_foreign
 from .._base.patches import replace
@@ -46,7 +47,7 @@ def apply(name: str, install: Callable[[Any, str], Any], disable: Disable) -> No
         when_imported(module, partial(apply_to, since, target))
 
 
-def _numbers(version: str) -> List[int]:
+def _numbers(version: str) -> list[int]:
     return [int(each) for each in version.split(".")]
 
 
@@ -173,7 +174,7 @@ class GradientHooks:
 
     def __init__(self, torch: Any, probe: Probe) -> None:
         self._torch, self._probe, self._pid = torch, probe, os.getpid()
-        self._handles: List[Any] = []
+        self._handles: list[Any] = []
         probe.on("close", self._remove)
         probe.on("compiled_autograd", self._remove)
 

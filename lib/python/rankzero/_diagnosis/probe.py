@@ -1,7 +1,8 @@
 """The probe of one rank process: its counters, its records, and the events that checks subscribe to."""
 
 import time
-from typing import Any, Callable, Dict, List, Tuple
+from collections.abc import Callable
+from typing import Any
 
 from .._base.interrupts import raise_if_foreign, suppress_own
 from . import format
@@ -33,7 +34,7 @@ Callback = Callable[..., Any]
 class Probe:
     """Only the constructor raises. A check that fails is turned off, and training continues."""
 
-    def __init__(self, parent: str, identity: Dict[str, Any]) -> None:
+    def __init__(self, parent: str, identity: dict[str, Any]) -> None:
         self.identity = identity
         self._files = ProbeFiles(parent, identity)
         self.directory = self._files.directory
@@ -43,11 +44,11 @@ class Probe:
         self.is_closed = False
         self.capture: Any = None
         """The `Graph` that some thread is capturing, which a query could invalidate."""
-        self.disabled: Dict[str, str] = {}
+        self.disabled: dict[str, str] = {}
         """The reason for each check that is off."""
         self.before_record: Callable[[str], None] = lambda _: None
         """Called with the type of each record, in the thread that emits it."""
-        self._callbacks: Dict[str, List[Tuple[str, Callback]]] = {event: [] for event in EVENTS}
+        self._callbacks: dict[str, list[tuple[str, Callback]]] = {event: [] for event in EVENTS}
 
     @property
     def step(self) -> int:
@@ -108,7 +109,7 @@ class Probe:
         self.disabled[check] = text[:REASON_CHARS_MAX]
         self.emit("disabled", check=check, reason=self.disabled[check])
 
-    def identify(self, identity: Dict[str, Any]) -> None:
+    def identify(self, identity: dict[str, Any]) -> None:
         """Publishes a more exact identity."""
         self.identity = identity
         with suppress_own(OSError):

@@ -4,8 +4,9 @@ All ranks sample the same values at the same step. A large model is divided into
 each check covers one window, so that its cost does not depend on the size of the model.
 """
 
+from collections.abc import Sequence
 from time import monotonic
-from typing import Any, Dict, List, Optional, Sequence
+from typing import Any
 from weakref import WeakKeyDictionary
 from zlib import crc32
 
@@ -22,7 +23,7 @@ class _Schedule:
         self.steps = 0
         self._checked_at = monotonic()
 
-    def due(self) -> Optional[int]:
+    def due(self) -> int | None:
         """Call once per step. Returns the number of the check that is due, if any."""
         number, rest = divmod(self.steps, REPLICA_EVERY_STEPS)
         self.steps += 1
@@ -39,7 +40,7 @@ class ReplicaCheck:
         self._probe, self._torch = probe, torch
         self._readings = Readings()
         self._schedules: WeakKeyDictionary[Any, _Schedule] = WeakKeyDictionary()
-        self._groups: WeakKeyDictionary[Any, Dict[str, int]] = WeakKeyDictionary()
+        self._groups: WeakKeyDictionary[Any, dict[str, int]] = WeakKeyDictionary()
         self._members: WeakKeyDictionary[Any, Any] = WeakKeyDictionary()
         """For each DDP model, the `id` of every parameter that it averages."""
         # A script that calls `model.module` never runs the wrapper's forward pass.
@@ -56,7 +57,7 @@ class ReplicaCheck:
         first = id(parameters[0]) if parameters else None
         return next((model for model, members in self._members.items() if first in members), None)
 
-    def peers_of(self, model: Any) -> Dict[str, int]:
+    def peers_of(self, model: Any) -> dict[str, int]:
         return self._groups[model]
 
     def _on_step(self, optimizer: Any) -> None:
@@ -92,12 +93,12 @@ class ReplicaCheck:
         self._readings.read((checksum(torch, tensors), checksum(torch, gradients_of(tensors))), emit)
 
 
-def group_of(ranks: Sequence[int]) -> Dict[str, int]:
+def group_of(ranks: Sequence[int]) -> dict[str, int]:
     """Identifies a set of ranks in constant space."""
     return {"id": crc32(repr(sorted(ranks)).encode()), "size": len(ranks)}
 
 
-def gradients_of(parameters: Sequence[Any]) -> List[Any]:
+def gradients_of(parameters: Sequence[Any]) -> list[Any]:
     return [each.grad for each in parameters if each.grad is not None]
 
 

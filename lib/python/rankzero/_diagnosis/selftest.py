@@ -7,7 +7,7 @@ import json
 import os
 import tempfile
 from importlib import import_module
-from typing import Any, Dict
+from typing import Any
 
 from . import format, start
 from .boot import MARK
@@ -31,7 +31,7 @@ def main() -> None:
     print(json.dumps(report))
 
 
-def _report(torch: Any) -> Dict[str, Any]:
+def _report(torch: Any) -> dict[str, Any]:
     # Checks that compare ranks stay idle in a world of one.
     start.join({"instance": "0" * 32, "rank": 0, "worldSize": 2}, os.environ, lambda: -1)
     probe = start.current()

@@ -8,8 +8,9 @@ descendant turns out to be a rank, this process was a launcher or a wrapper, and
 import atexit
 import os
 import sys
+from collections.abc import Mapping
 from importlib import import_module
-from typing import TYPE_CHECKING, Any, Mapping, Optional, Tuple
+from typing import TYPE_CHECKING, Any, Optional
 
 from .._base.interrupts import raise_if_foreign, suppress_own
 from .._base.messages import say_line
@@ -33,7 +34,7 @@ DROP_INS = (
 )
 """For each drop-in: a module, its variable that is set once a run has started, and the call that does so."""
 
-_probe: Optional[Probe] = None
+_probe: Probe | None = None
 _hooks: Optional["TorchHooks"] = None
 _script: Any = None
 _has_handlers = False
@@ -41,7 +42,7 @@ _has_left_a_run = False
 """From then on, the process has a probe only while one of its runs is open."""
 
 
-def current() -> Optional[Probe]:
+def current() -> Probe | None:
     """The probe of this process, if it has one."""
     return _probe
 
@@ -116,7 +117,7 @@ def watch(torch: Any) -> None:
         _probe.disable("torch", error)
 
 
-def start_clock(group: Optional[Tuple[int, int]] = None) -> None:
+def start_clock(group: tuple[int, int] | None = None) -> None:
     """Under `rankzero run`, every rank counts from its first step, whenever it opens a run."""
     if boot.report is not None:
         world_size = identity.from_environment(group)[0]["worldSize"]
@@ -126,7 +127,7 @@ def start_clock(group: Optional[Tuple[int, int]] = None) -> None:
             clock.start(world_size, is_from_run=False)
 
 
-def _on_group(group: Optional[Tuple[int, int]]) -> None:
+def _on_group(group: tuple[int, int] | None) -> None:
     start_clock(group)
     # The child of a training rank may have a group of its own, as that of an asynchronous checkpoint has.
     if _probe is None and _ancestor_trains():
@@ -162,7 +163,7 @@ def _on_step() -> None:
         _begin_under_supervisor(None)
 
 
-def _begin_under_supervisor(group: Optional[Tuple[int, int]]) -> None:
+def _begin_under_supervisor(group: tuple[int, int] | None) -> None:
     if "RANKZERO_MEETING" in os.environ and not _has_left_a_run:
         try:
             _begin(identity.from_environment(group)[0], os.environ)
@@ -171,7 +172,7 @@ def _begin_under_supervisor(group: Optional[Tuple[int, int]]) -> None:
             report_failure(error)
 
 
-def _ancestor_counters() -> Tuple[float, ...]:
+def _ancestor_counters() -> tuple[float, ...]:
     """Those of the probe of an ancestor in this job. Empty if there is none."""
     pid, inherited, directory = read_mark()
     if not directory or pid == str(os.getpid()) or inherited.split(",")[0] != signature().split(",")[0]:

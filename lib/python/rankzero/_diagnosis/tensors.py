@@ -1,21 +1,22 @@
 """Reads a bounded part of a tensor without changing it and without waiting for its device."""
 
 from collections import deque
-from functools import lru_cache
+from collections.abc import Callable, Sequence
+from functools import cache
 from math import isnan
-from typing import Any, Callable, Deque, List, Optional, Sequence, Tuple
+from typing import Any
 
 from .._base.device import Arriving, copy_of
 from .limits import CHECKSUM_VALUES, READINGS_PENDING_MAX
 
-Numbers = List[Optional[float]]
+Numbers = list[float | None]
 
 
 class Readings:
     """Scalars on their way from a device. Callbacks run in order: at once on a CPU, later on a GPU."""
 
     def __init__(self) -> None:
-        self._pending: Deque[Tuple[List[Any], Callable[[Numbers], None]]] = deque()
+        self._pending: deque[tuple[list[Any], Callable[[Numbers], None]]] = deque()
 
     def read(self, scalars: Sequence[Any], callback: Callable[[Numbers], None]) -> None:
         """Passes the values to `callback`, with None for one that is missing or cannot be read."""
@@ -44,7 +45,7 @@ def begin_reading(scalar: Any) -> Any:
     return scalar.item() if scalar.is_cpu else copy_of(scalar)
 
 
-def trainable(optimizer: Any) -> List[Any]:
+def trainable(optimizer: Any) -> list[Any]:
     return [each for group in optimizer.param_groups for each in group["params"] if each.requires_grad]
 
 
@@ -111,7 +112,7 @@ def checksum(torch: Any, tensors: Sequence[Any]) -> Any:
     return values.view(torch.int32).sum(dtype=torch.int64)
 
 
-@lru_cache(maxsize=None)
+@cache
 def load_kernels(torch: Any, device: Any) -> None:
     """Launches the kernels of the checks once, while the script is loading its own.
 

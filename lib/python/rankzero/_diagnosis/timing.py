@@ -5,7 +5,8 @@ Compute is the remainder. This module does not depend on PyTorch.
 """
 
 import time
-from typing import Any, Callable, List, Optional
+from collections.abc import Callable
+from typing import Any
 
 from .._base.interrupts import suppress_own
 from . import format
@@ -13,7 +14,7 @@ from .gc_clock import GcClock
 from .limits import SAMPLE_S_MIN, TIMING_EVERY_S
 from .probe import Probe
 
-Sample = List[float]
+Sample = list[float]
 """First step, number of steps, and the seconds of wall time, data, GC, compute, waiting and compilation."""
 DATA, GC, COMPUTE, WAIT, COMPILE, STREAM = range(6)
 """The phases of a device. STREAM is a wait for another stream, which is part of WAIT in a sample."""
@@ -71,9 +72,9 @@ class StepTimer:
         self.compile = Phase(self, format.COMPILING, COMPILE)
         self.device: Any = None
         """A `CudaClock`, if the model is on a GPU."""
-        self._ended: Optional[float] = None
+        self._ended: float | None = None
         self._gc_before = self._flushed = 0.0
-        self._samples: List[Sample] = []
+        self._samples: list[Sample] = []
         probe.on("exit", self._flush_all)
         probe.on("destroy", self._flush_all)
         probe.on("close", self._gc.close)

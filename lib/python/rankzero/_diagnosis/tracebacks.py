@@ -7,18 +7,18 @@ import sys
 
 # Not lazily: this import runs eval(), after which Python would no longer die of an uncaught Ctrl-C.
 import traceback
-from typing import Any, Dict, List, Optional, Tuple
+from typing import Any
 
 from .._base.interrupts import raise_if_foreign
 from .limits import CHAIN_LENGTH_MAX, ERROR_MESSAGE_BYTES_MAX, TRACEBACK_BYTES_MAX
 
-Stack = List[Tuple[Any, int]]
+Stack = list[tuple[Any, int]]
 """Frames and their line numbers, outermost first."""
 STOP_SIGNALS = ("SIGTERM", "SIGINT", "SIGHUP", "SIGUSR1", "SIGUSR2")
 _PACKAGE = os.path.dirname(os.path.dirname(__file__)) + os.sep
 
 
-def describe(error: BaseException, stack: Optional[Stack], with_context: bool) -> Dict[str, Any]:
+def describe(error: BaseException, stack: Stack | None, with_context: bool) -> dict[str, Any]:
     """The fields of a `crash` record.
 
     Args:
@@ -53,7 +53,7 @@ def describe(error: BaseException, stack: Optional[Stack], with_context: bool) -
     return record if frame is None else {**record, "frame": frame}
 
 
-def _status(error: BaseException) -> Tuple[int, bool]:
+def _status(error: BaseException) -> tuple[int, bool]:
     """The exit status that it gives the process, and whether it has more to say than that number."""
     if not isinstance(error, SystemExit):
         return 130 if isinstance(error, KeyboardInterrupt) else 1, True
@@ -61,7 +61,7 @@ def _status(error: BaseException) -> Tuple[int, bool]:
     return (1, True) if code is None else (code & 255, False)
 
 
-def _chain(error: BaseException) -> List[BaseException]:
+def _chain(error: BaseException) -> list[BaseException]:
     """Also follows contexts that `from None` hides: they show that a rank only lost its connection."""
     chain = [error]
     while len(chain) < CHAIN_LENGTH_MAX:
@@ -82,7 +82,7 @@ def _with_callers(stack: Stack) -> Stack:
     return [each for each in callers[::-1] + stack if not each[0].f_code.co_filename.startswith(_PACKAGE)]
 
 
-def _summary(error: BaseException) -> Dict[str, str]:
+def _summary(error: BaseException) -> dict[str, str]:
     try:
         message = str(error)
     except Exception as failure:
@@ -111,7 +111,7 @@ def _is_in_handler(stack: Stack) -> bool:
     return any(frame.f_code in codes for frame, _ in stack)
 
 
-def _script_frame(stack: Stack) -> Optional[Dict[str, Any]]:
+def _script_frame(stack: Stack) -> dict[str, Any] | None:
     """The innermost frame outside installed packages and the standard library, or else the innermost."""
     standard = os.path.dirname(getattr(os, "__file__", sys.prefix)) + os.sep
 

@@ -5,8 +5,9 @@ Most of this runs in every step with cold CPU caches, where each Python call cos
 
 import sys
 import time
+from collections.abc import Callable
 from threading import get_ident
-from typing import Any, Callable, Dict, List, Optional
+from typing import Any
 from weakref import WeakKeyDictionary, WeakSet, ref
 
 from .._base.optimizer_steps import OptimizerSteps
@@ -38,7 +39,7 @@ class Training:
         """The thread that steps the optimizer. Other threads prefetch or save, and do not hold it up."""
         self._main: Callable[[], Any] = lambda: None
         """The optimizer whose steps are counted. Of several, it is the one that stepped first."""
-        self._others: WeakKeyDictionary[Any, List[int]] = WeakKeyDictionary()
+        self._others: WeakKeyDictionary[Any, list[int]] = WeakKeyDictionary()
         """For each optimizer: the step in which it was last seen, and its own steps during that step."""
         self._models: WeakSet[Any] = WeakSet()
         self._wrapping: Callable[[], Any] = lambda: None
@@ -47,8 +48,8 @@ class Training:
         self._calls = OptimizerSteps()
         self._batches: Any = None
         """The iterator of the DataLoader that the training thread is in."""
-        self.gpu: Optional[Gpu] = None
-        self._buckets: Optional[BucketWaits] = None
+        self.gpu: Gpu | None = None
+        self._buckets: BucketWaits | None = None
         self._before_reduction = probe.guarded("timing", self._begin_reduction)
         self._after_reduction = probe.guarded("timing", self.leave_wait)
         patcher.hide(self._after_reduction)  # All guarded functions share their code.
@@ -61,7 +62,7 @@ class Training:
             self.gpu = Gpu(self._torch, self.probe, self._timer, self._is_training_thread, self.after_step)
             self._buckets = BucketWaits(self._torch, self.probe, self._timer)
 
-    def _add_worker_stack(self, record: Dict[str, Any], _: bool) -> None:
+    def _add_worker_stack(self, record: dict[str, Any], _: bool) -> None:
         if self._batches is not None:
             frames = record["frames"] + awaited_stack(self.probe.directory, self._batches)
             record["frames"] = frames[-FRAMES_MAX:]

@@ -1,10 +1,9 @@
 """Reads the aggregator's report of a full disk, which lib/journal/disk-fault.ts describes."""
 import json
 import os
-from typing import Optional
 
 
-def disk_fault_text(directory: str, meeting: str) -> Optional[str]:
+def disk_fault_text(directory: str, meeting: str) -> str | None:
     """The fault and its remedy, or None if `directory`, in shared memory, has no report for `meeting`."""
     try:
         with open(os.path.join(directory, meeting + ".fault"), "rb") as file:

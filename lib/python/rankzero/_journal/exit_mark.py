@@ -2,7 +2,6 @@
 import os
 import struct
 from contextlib import suppress
-from typing import Optional
 
 from .._base.format import PAGE_BYTES, TEXT_AT
 from .header import OwnerHeader
@@ -18,10 +17,10 @@ class ExitMark:
 
     def __init__(self, fd: int) -> None:
         self._fd = fd
-        self._run: Optional[str] = None
+        self._run: str | None = None
 
     @classmethod
-    def announce(cls, path: str) -> "Optional[ExitMark]":
+    def announce(cls, path: str) -> "ExitMark | None":
         """Call before the journal is closed. None: the journal is gone, or no descriptor is left."""
         try:
             mark = cls(os.open(path, os.O_RDWR | os.O_CLOEXEC | os.O_NOFOLLOW))
@@ -37,7 +36,7 @@ class ExitMark:
         """The agent's last heartbeat (ms since the epoch); 0 until the journal is delivered."""
         return max(0.0, self._reply())
 
-    def released(self) -> Optional[str]:
+    def released(self) -> str | None:
         """None until the agent releases this process; then the warning to print, or ''."""
         reply = self._reply()
         if reply >= 0:
@@ -48,7 +47,7 @@ class ExitMark:
     def is_open(self) -> bool:
         return self._fd >= 0
 
-    def run_id(self) -> Optional[str]:
+    def run_id(self) -> str | None:
         """The agent may learn the run ID only after the journal was closed."""
         if self._run is None and self.is_open:
             self._run = OwnerHeader(None, self._fd).run_id()

@@ -7,8 +7,9 @@ import gc
 import mmap
 import os
 import sys
+from collections.abc import Callable
 from threading import get_ident
-from typing import Any, Callable, List, Set
+from typing import Any
 
 from .native import writer
 
@@ -45,10 +46,10 @@ def _new_flag() -> Any:
 
 unforked = _new_flag()
 _pid = os.getpid()
-_in_child: List[Callable[[], None]] = []
-_forking: Set[int] = set()
+_in_child: list[Callable[[], None]] = []
+_forking: set[int] = set()
 """Threads that are inside os.fork()."""
-_deferred: List[Callable[[], None]] = []
+_deferred: list[Callable[[], None]] = []
 
 
 def on_fork(handler: Callable[[], None]) -> None:

@@ -5,8 +5,9 @@ prints nothing: `rankzero doctor` shows WHY_PURE.
 """
 import os
 import sys
+from collections.abc import Callable
 from importlib.machinery import ExtensionFileLoader, ModuleSpec
-from typing import TYPE_CHECKING, Any, Callable, Dict, List, Tuple
+from typing import TYPE_CHECKING, Any
 from zlib import crc32
 
 from .._base.version import __version__
@@ -72,15 +73,15 @@ if TYPE_CHECKING or writer is None:
         """See placed.Placed."""
 
         _seed: int
-        _cursor: Tuple[int, int, int, int, int]
+        _cursor: tuple[int, int, int, int, int]
 
     class RunState:
         """The C writer takes no lock. While either flag is set, it hands calls to Python, which takes it."""
 
         _journal: Any
-        _known: Dict[Tuple[str, ...], Any]
+        _known: dict[tuple[str, ...], Any]
         """The shapes that the fast paths of log() may write."""
-        _nested: List[Callable[[], None]]
+        _nested: list[Callable[[], None]]
         """Calls that arrived during another call, and that it has yet to write."""
         _step: int
         """The step of the last log(), or of a resume() since then. -1 before the first."""

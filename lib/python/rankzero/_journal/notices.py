@@ -2,10 +2,9 @@
 
 import json
 import os
-from typing import List
 
 
-def take_notices(directory: str) -> List[str]:
+def take_notices(directory: str) -> list[str]:
     """Removes and returns the lines that no other process has taken."""
     try:
         names = sorted(name for name in os.listdir(directory) if name.endswith(".json"))

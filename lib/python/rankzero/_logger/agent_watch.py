@@ -7,7 +7,7 @@ that outlives this process. An agent that has reached its aggregator leaves no s
 import os
 import re
 import threading
-from typing import Dict, Mapping, Optional
+from collections.abc import Mapping
 
 from .._base import process
 from .._base.limits import (
@@ -39,18 +39,18 @@ _is_told = False
 class AgentWatch:
     def __init__(self, env: Mapping[str, str]) -> None:
         self._env = env
-        self._fd: Optional[int] = None
+        self._fd: int | None = None
         self._is_closed = False
         self._offset = 0
         self._beat = 0.0
         """The heartbeat when an agent was last started."""
         self._failures = 0
         """Agents in a row that have failed."""
-        self._error: Optional[str] = None
+        self._error: str | None = None
         self._failed_at = 0.0
         self._is_killed = False
 
-    def starting(self, beat: float) -> Optional[int]:
+    def starting(self, beat: float) -> int | None:
         """Call for each start, with the last heartbeat. Returns `output` for `spawn_daemon`."""
         with _lock:
             self._poll()
@@ -67,7 +67,7 @@ class AgentWatch:
             self._poll()
             return self._error is not None and self._failed_at >= beat
 
-    def take_warning(self, beat: float, is_final: bool = False) -> Optional[str]:
+    def take_warning(self, beat: float, is_final: bool = False) -> str | None:
         """The warning about failed agents, once per process. With `is_final`, one failure is enough."""
         global _is_told
         with _lock:
@@ -116,7 +116,7 @@ class AgentWatch:
             self._offset = begin + start
 
 
-def _describe(status: int, output: str, env: Mapping[str, str]) -> Optional[str]:
+def _describe(status: int, output: str, env: Mapping[str, str]) -> str | None:
     """None for status 0: the agent had finished its work, or had lost the election to another one."""
     if status == 0:
         return None
@@ -131,7 +131,7 @@ def _describe(status: int, output: str, env: Mapping[str, str]) -> Optional[str]
     return "It exited with status %d%s" % (status, ": " + text if text else " and no message.")
 
 
-def _open_unnamed() -> Optional[int]:
+def _open_unnamed() -> int | None:
     """Not in the run directory or TMPDIR, which may be on a network disk that hangs."""
     for directory in (process.SHARED_MEMORY, "/tmp"):
         path = os.path.join(directory, "rankzero-" + os.urandom(16).hex())
@@ -146,7 +146,7 @@ def _open_unnamed() -> Optional[int]:
     return None
 
 
-_watches: Dict[str, AgentWatch] = {}
+_watches: dict[str, AgentWatch] = {}
 
 
 def agent_watch_of(job: str, env: Mapping[str, str]) -> AgentWatch:

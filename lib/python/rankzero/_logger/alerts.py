@@ -1,7 +1,8 @@
 """Validates and rate-limits the `run.alert()` calls of a process. Node's twin is lib/logger/alerts.ts."""
 
+from collections.abc import Callable
 from math import inf
-from typing import Any, Callable, Dict, List, Optional, Tuple
+from typing import Any
 
 from .._base.limits import ALERT_CHARS_MAX, ALERT_TITLES_MAX, ALERT_WINDOW_MS, ALERTS_PER_WINDOW_MAX
 
@@ -12,14 +13,14 @@ WINDOW_S = ALERT_WINDOW_MS / 1000
 class AlertLimiter:
     def __init__(self, warn: Callable[[str], None]) -> None:
         self._warn = warn
-        self._last_at: Dict[Tuple[str, str], float] = {}
+        self._last_at: dict[tuple[str, str], float] = {}
         """By level and title; the oldest first."""
-        self._recent: List[Tuple[float, str]] = []
+        self._recent: list[tuple[float, str]] = []
         self._dropped = 0
 
     def admit(
         self, title: Any, text: Any, level: Any, wait: Any, step: int, now: float
-    ) -> Optional[Dict[str, Any]]:
+    ) -> dict[str, Any] | None:
         """Returns the record of a call, or None if it is dropped.
 
         `step` is the last logged step, or -1. `now` is a monotonic time in seconds.
@@ -37,7 +38,7 @@ class AlertLimiter:
         alert = {"title": title, "text": text, "level": level, "step": None if step < 0 else step}
         return {"alert": alert, **self.take_dropped()}
 
-    def take_dropped(self) -> Dict[str, Any]:
+    def take_dropped(self) -> dict[str, Any]:
         """Returns the record of the calls that were dropped since the last one. It is empty without any."""
         dropped, self._dropped = self._dropped, 0
         return {"alertsDropped": dropped} if dropped else {}

@@ -2,15 +2,16 @@
 
 import json
 import os
+from collections.abc import Callable
 from contextlib import suppress
 from time import monotonic
-from typing import Any, Callable, Dict, Optional, Set
+from typing import Any
 
 from .._base.limits import ANSWER_SILENCE_MS
 
 NO_ANSWER = "the run's aggregator has not answered, so wait() returns no version. See rankzero status"
 
-_open: Dict["Answers", int] = {}
+_open: dict["Answers", int] = {}
 """Descriptors. A sweep may keep the handles of thousands of runs, so each new run closes finished ones."""
 
 
@@ -18,8 +19,8 @@ class Answers:
     def __init__(self, keep_agent: Callable[[], bool]) -> None:
         """`keep_agent` starts an agent if there is none, and returns whether that is possible."""
         self._keep_agent = keep_agent
-        self._answers: Dict[Any, Dict[str, Any]] = {}
-        self._unasked: Set[int] = set()
+        self._answers: dict[Any, dict[str, Any]] = {}
+        self._unasked: set[int] = set()
         self._offset = 0
         self._seen = (0, monotonic())
 
@@ -35,7 +36,7 @@ class Answers:
         except OSError:
             self._unasked.add(serial)
 
-    def get(self, serial: int) -> Optional[Dict[str, Any]]:
+    def get(self, serial: int) -> dict[str, Any] | None:
         """None while an answer may still come."""
         self._read()
         if serial in self._answers:

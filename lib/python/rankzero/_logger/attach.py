@@ -6,7 +6,8 @@ The `rankzero attach` command decides, once for all ranks of a launch. Jobs that
 """
 
 import json
-from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Optional
+from collections.abc import Callable, Mapping
+from typing import Any, NamedTuple
 
 from .._base.bucket_dir import is_bucket_dir
 from .._base.find_command import cli_of
@@ -23,14 +24,14 @@ REFUSALS = ("USAGE", "NO_SUCH_RUN", "COLLISION", "NOT_READABLE", "NOT_WRITABLE",
 
 class Attached(NamedTuple):
     meeting: str
-    run: Optional[str] = None
+    run: str | None = None
     resumed: bool = False
-    last_step: Optional[int] = None
+    last_step: int | None = None
     labels: Mapping[str, str] = {}
     """The key and name that `rankzero run` was given, if it did not open this run under them."""
     continuation: Mapping[str, Any] = {}
     """See `Continuation` in lib/record/run-state.ts."""
-    stages_since: Optional[int] = None
+    stages_since: int | None = None
     """See `Attached` in lib/launch/selection/attach.ts."""
 
 
@@ -40,7 +41,7 @@ class Request(NamedTuple):
     identity: Identity
     place: Where
     settings: Settings
-    mode: Optional[str]
+    mode: str | None
     """The resume mode, from init() or the environment."""
 
 
@@ -106,7 +107,7 @@ def _may_continue(env: Mapping[str, str]) -> bool:
     return bool(env.get("RANKZERO_RESUME") or env.get("RANKZERO_ATTACHED")) or _has_restart_count(env)
 
 
-def _from_supervisor(request: Request) -> Optional[Dict[str, Any]]:
+def _from_supervisor(request: Request) -> dict[str, Any] | None:
     """What `rankzero run` found when it started, if that still holds for this process."""
     place = request.place
     if not place.is_first or place.earlier or _was_restarted(request.env, "TORCHELASTIC_RESTART_COUNT"):
@@ -124,7 +125,7 @@ def _from_supervisor(request: Request) -> Optional[Dict[str, Any]]:
     return None if request.mode == ("never" if told.get("resumed") else "must") else told
 
 
-def _arguments(request: Request, flags: Mapping[str, Any]) -> List[str]:
+def _arguments(request: Request, flags: Mapping[str, Any]) -> list[str]:
     env, pid, identity, place, settings, mode = request
     options = {
         "dir": settings.dir,
@@ -148,7 +149,7 @@ def _arguments(request: Request, flags: Mapping[str, Any]) -> List[str]:
     return ["attach", *given, *["--pool"] * identity.pool, *["--later"] * (not place.is_first)]
 
 
-def ask(given: Mapping[str, str], words: List[str]) -> Dict[str, Any]:
+def ask(given: Mapping[str, str], words: list[str]) -> dict[str, Any]:
     """Runs a hidden command that answers with one line of JSON. Raises RankzeroError."""
     import subprocess  # Under `rankzero run`, trainers start without it.
 
@@ -176,7 +177,7 @@ def ask(given: Mapping[str, str], words: List[str]) -> Dict[str, Any]:
     return answer
 
 
-def _object_of(text: str) -> Optional[Dict[str, Any]]:
+def _object_of(text: str) -> dict[str, Any] | None:
     try:
         value = json.loads(text)
     except ValueError:

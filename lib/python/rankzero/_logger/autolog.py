@@ -10,8 +10,9 @@ written when the following step ends, or after the first step that finds its val
 """
 import os
 from collections import deque
+from collections.abc import Callable
 from time import perf_counter
-from typing import Any, Callable, Deque, Dict, List, Optional, Tuple
+from typing import Any, Optional
 from weakref import ref
 
 from .._base import active_run
@@ -56,7 +57,7 @@ class Auto:
         self._torch = torch
         self.compiled_step = compiled_step
         self._is_installed = self._has_steps = self._has_loader = False
-        self._skipped: Dict[str, Exception] = {}
+        self._skipped: dict[str, Exception] = {}
         """By check, why a patch is missing."""
         self._off: Any = None
         """The run for which an error or a compiled step has turned the metrics off."""
@@ -66,11 +67,11 @@ class Auto:
         self._ended = 0.0
         self._waited = 0.0
         self._norm: Any = None
-        self._loss: Optional[Tuple[Any, Any]] = None
+        self._loss: tuple[Any, Any] | None = None
         """A run, and the copy of a loss for its next record."""
         self._look_at = 0.0
-        self._waiting: Dict[str, Any] = {}
-        self._arriving: Deque[Tuple[int, Dict[str, Any]]] = deque()
+        self._waiting: dict[str, Any] = {}
+        self._arriving: deque[tuple[int, dict[str, Any]]] = deque()
         """Records with their steps, from the first one that has a value still on the device."""
         self._calls = OptimizerSteps()
         self._updates = 0
@@ -82,8 +83,8 @@ class Auto:
         self._follows_script = True
         """Whether the script's step kept up with the count when it last changed."""
         self._steps = UpdateSteps(lambda: self._run)
-        self._trainer: Optional[TrainerStep] = None
-        self._trainer_step: Optional[int] = None
+        self._trainer: TrainerStep | None = None
+        self._trainer_step: int | None = None
         """Of the waiting record."""
 
     def install(self, loop: Any, patcher: Any) -> None:
@@ -198,7 +199,7 @@ class Auto:
             self._turn_off(run, error)
         self._ended, self._waited = now, 0.0
 
-    def _add_seldom(self, values: Dict[str, Any], optimizer: Any, now: float) -> None:
+    def _add_seldom(self, values: dict[str, Any], optimizer: Any, now: float) -> None:
         norm, self._norm = self._norm, None
         if hasattr(norm, "placements") and replicated_tensor(norm) is None:
             self._run._recorder.refusals.note("torch/grad_norm", norm)
@@ -229,18 +230,18 @@ class Auto:
         if run is self._run and (self._follows_script or self._last <= run._step + 1):
             self._last, self._assumed = -1, 0
 
-    def continue_at(self, recorder: Recorder, count: Optional[int]) -> None:
+    def continue_at(self, recorder: Recorder, count: int | None) -> None:
         """A state was loaded that had this `count`. Only values that it discards must precede its record."""
         self.flush(recorder, is_last=False)
         if self._arriving and self._arriving[-1][0] >= (count or 0):
             self.flush(recorder)
         self._count_from(count or 0)
 
-    def _count_from(self, count: Optional[int]) -> None:
+    def _count_from(self, count: int | None) -> None:
         if count is not None:
             self._last, self._assumed = count - 1, 0
 
-    def count(self, run: Any) -> Optional[int]:
+    def count(self, run: Any) -> int | None:
         """The step of the next optimizer step."""
         if run is not self._run:
             return run._optimizer_steps  # type: ignore[no-any-return]
@@ -250,14 +251,14 @@ class Auto:
         """0 if they are not counted."""
         return 0 if run is self._off or self.compiled_step.was_seen else self._updates
 
-    def unwritten(self, run: Any) -> List[List[Any]]:
+    def unwritten(self, run: Any) -> list[list[Any]]:
         """The steps and names of the records that are not logged yet."""
         if run is not self._run:
             return []
         waiting = [(self._next(run), self._waiting)] if self._waiting else []
         return [[step, list(values)] for step, values in [*self._arriving, *waiting]]
 
-    def _next(self, run: Any, named: Optional[int] = None) -> int:
+    def _next(self, run: Any, named: int | None = None) -> int:
         """The step of the waiting record: the script's for that update, or else the one after the last."""
         if self._trainer_step is not None:
             return self._trainer_step
@@ -268,7 +269,7 @@ class Auto:
             last = -1  # The script goes on from a checkpoint before the last step.
         return named if named > last else last + 1
 
-    def flush(self, recorder: Recorder, is_last: bool = True, logged_at: Optional[int] = None) -> None:
+    def flush(self, recorder: Recorder, is_last: bool = True, logged_at: int | None = None) -> None:
         if recorder.state is not self._run:
             return
         values, self._waiting = self._waiting, {}
@@ -304,7 +305,7 @@ def _was_instantiated(optimizer_class: Any) -> bool:
     return bool(is_marked) or any(map(_was_instantiated, optimizer_class.__subclasses__()))
 
 
-def _has_arrived(values: Dict[str, Any]) -> bool:
+def _has_arrived(values: dict[str, Any]) -> bool:
     for value in values.values():
         if value.__class__ is not float and isinstance(value, Arriving) and not value.is_there():
             return False

@@ -3,7 +3,8 @@
 Our own integrations use it, and so do the frameworks' integrations of a tracker under `--take`.
 """
 
-from typing import Any, Callable, Dict, List, Mapping, Optional
+from collections.abc import Callable, Mapping
+from typing import Any
 
 from ..types import Run
 from .resuming import begin_training
@@ -27,7 +28,7 @@ class _StateOnSave(str):
         return str, ()
 
 
-def restored_by_trainer(state: Any) -> Optional[State]:
+def restored_by_trainer(state: Any) -> State | None:
     """The run's state in a `TrainerState` that was loaded from a checkpoint."""
     stored = getattr(state, "stateful_callbacks", {}).get(KEY) if state.global_step > 0 else None
     # Another callback may have begun before the caller.
@@ -41,7 +42,7 @@ class TrainerCheckpoints:
     def __init__(self, run: Run, state: Any, counts_steps: bool) -> None:
         """`counts_steps`: the run's steps are the trainer's, so a checkpoint without a state rewinds too."""
         self._run = run
-        self._saved: Optional[State] = None
+        self._saved: State | None = None
         """The state that was saved since the last step began."""
         restored = restored_by_trainer(state)
         # A checkpoint of a finished training abandons nothing: later steps belong to the next stage.
@@ -69,11 +70,11 @@ class LightningCheckpoints:
     """The hooks of a Lightning `Callback`. A logger adds it, because a logger has no such hooks."""
 
     def __init__(self) -> None:
-        self.loaded: Optional[State] = None
-        self._saved: List[State] = []
+        self.loaded: State | None = None
+        self._saved: list[State] = []
         """Since the last training batch began."""
 
-    def run(self) -> Optional[Run]:
+    def run(self) -> Run | None:
         """None on a rank that does not log."""
         raise NotImplementedError
 
@@ -88,7 +89,7 @@ class LightningCheckpoints:
     def on_load_checkpoint(self, trainer: Any, pl_module: Any, checkpoint: Mapping[str, Any]) -> None:
         self.loaded = {KEY: checkpoint[KEY]} if KEY in checkpoint else None
 
-    def on_save_checkpoint(self, trainer: Any, pl_module: Any, checkpoint: Dict[str, Any]) -> None:
+    def on_save_checkpoint(self, trainer: Any, pl_module: Any, checkpoint: dict[str, Any]) -> None:
         run = self.run()
         if run is not None:
             self._saved.append(run.state_dict())

@@ -1,11 +1,12 @@
 """The parameters of a run, to read and to add to: `run.config`."""
-from typing import Any, Callable, Dict, Mapping, Optional, Union
+from collections.abc import Callable, Mapping
+from typing import Any
 
 from .._base.fields import fields_of, with_text_keys
 from .._base.interrupts import is_foreign
 
 
-class Config(Dict[str, Any]):
+class Config(dict[str, Any]):
     """The hyperparameters of a run: a dict that also allows attribute access, as in `run.config.lr`.
 
     Assigning a key logs it as a hyperparameter. Values are not copied, and changes inside a value are not
@@ -34,7 +35,7 @@ class Config(Dict[str, Any]):
 
     # Not as in dict: `allow_val_change` is an argument of wandb, and changes are always allowed.
     def update(
-        self, values: Any = None, /, allow_val_change: Optional[bool] = None, **more: Any
+        self, values: Any = None, /, allow_val_change: bool | None = None, **more: Any
     ) -> None:
         """Sets and logs several hyperparameters, replacing existing ones.
 
@@ -78,11 +79,11 @@ class Config(Dict[str, Any]):
         """Elsewhere it is a plain dict: in a checkpoint, in another process."""
         return dict, (dict(self),)
 
-    def __copy__(self) -> Dict[str, Any]:
+    def __copy__(self) -> dict[str, Any]:
         return dict(self)
 
 
-def _named(given: Union[Mapping[str, Any], Any]) -> Dict[str, Any]:
+def _named(given: Mapping[str, Any] | Any) -> dict[str, Any]:
     """Looking at it may raise, and init() is to go on."""
     try:
         fields = fields_of(given)

@@ -3,7 +3,7 @@
 In: what the methods of a run take. Invariant: like these, they raise nothing; without an open run the first
 call says what to do, and the others are silent.
 """
-from typing import Any, Optional
+from typing import Any
 
 from .._base.messages import say_line
 from ..types import Run
@@ -12,7 +12,7 @@ from . import start
 _told = False
 
 
-def run() -> Optional[Run]:
+def run() -> Run | None:
     return start.current()
 
 

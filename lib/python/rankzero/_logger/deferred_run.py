@@ -6,11 +6,12 @@ standby journal at once, and repeated in its run when that is known.
 """
 
 import os
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from copy import deepcopy
 from functools import partial
 from itertools import tee
-from typing import Any, Callable, Dict, Iterator, List, Mapping, Optional
+from typing import Any
 
 from .._base.format import Kind
 from .._journal import forks
@@ -29,16 +30,16 @@ DEFERRED = ("log", "params", "text", "histogram", "confusion", "html", "other", 
 
 Call = Callable[[Run], None]
 
-_backlogs: Dict[WorkerRun, "_Backlog"] = {}
+_backlogs: dict[WorkerRun, "_Backlog"] = {}
 
 
 class _Backlog:
     """The calls that all loggers have deferred after one training. The lock of its run guards them."""
 
     def __init__(self, trained: WorkerRun) -> None:
-        self.calls: Dict[DeferredRun, List[Call]] = {}
+        self.calls: dict[DeferredRun, list[Call]] = {}
         self._trained = trained
-        self._standby: Optional[StandbyRun] = None
+        self._standby: StandbyRun | None = None
         trained._lifecycle.before_end.append(self._settle_all)
 
     def add(self, owner: "DeferredRun", call: Call) -> None:
@@ -49,7 +50,7 @@ class _Backlog:
         elif self._standby is not None:
             call(self._standby)
 
-    def remove(self, owners: List["DeferredRun"]) -> None:
+    def remove(self, owners: list["DeferredRun"]) -> None:
         """Their calls have been repeated in a run."""
         removed = [self.calls.pop(owner, None) for owner in owners]
         if any(removed) and not self._trained._recorder.detached:
@@ -71,7 +72,7 @@ class _Backlog:
         finally:
             self._replace(standby)
 
-    def _replace(self, standby: Optional[StandbyRun], deliver: bool = False) -> None:
+    def _replace(self, standby: StandbyRun | None, deliver: bool = False) -> None:
         old, self._standby = self._standby, standby
         self._trained._lifecycle.standby = None if standby is None else standby._lifecycle
         if old is not None:
@@ -125,7 +126,7 @@ class DeferredRun(ChildRun):
                 return
         call(self._opened())
 
-    def settle(self, choose: Optional[Callable[[], Run]] = None) -> Run:
+    def settle(self, choose: Callable[[], Run] | None = None) -> Run:
         """Repeats the calls in the run that `choose` returns, by default the trained one.
 
         `choose` may end the trained run, so they are taken first.
@@ -140,13 +141,13 @@ class DeferredRun(ChildRun):
                 self._repeat(calls)
         return self._opened()
 
-    def _take(self) -> List[Call]:
+    def _take(self) -> list[Call]:
         forks.check()
         with self._recorder.lock:
             was_open, self.is_open = self.is_open, False
             return self._backlog.calls.get(self, []) if was_open else []
 
-    def _repeat(self, calls: List[Call]) -> None:
+    def _repeat(self, calls: list[Call]) -> None:
         try:
             for call in calls:
                 call(self._opened())
@@ -175,10 +176,10 @@ class DeferredRun(ChildRun):
     def asset(
         self,
         source: Any,
-        name: Optional[str] = None,
+        name: str | None = None,
         type: str = "asset",
-        step: Optional[int] = None,
-        metadata: Optional[Mapping[str, Any]] = None,
+        step: int | None = None,
+        metadata: Mapping[str, Any] | None = None,
     ) -> None:
         if not self._defers() or isinstance(source, (bytes, bytearray, memoryview)):
             return _deferred("asset")(self, source, name, type, step, metadata)
@@ -187,7 +188,7 @@ class DeferredRun(ChildRun):
             self.later(partial(_record_asset, body, self._trained._dir))
 
     @forgiving
-    def use(self, reference: str = "") -> Optional[str]:
+    def use(self, reference: str = "") -> str | None:
         if not self._defers():
             return super().use(reference)
         body, path = self._trained._attachments.resolve(reference, self._trained._look_up)
@@ -196,7 +197,7 @@ class DeferredRun(ChildRun):
         return path
 
 
-def _record_asset(body: Dict[str, Any], directory: str, run: Run) -> None:
+def _record_asset(body: dict[str, Any], directory: str, run: Run) -> None:
     """`directory` has the store with the copy of the file. A run elsewhere needs its own copy."""
     if isinstance(run, WorkerRun) and run._dir == directory and run._heir is None:
         return run._attachments.record_asset(body)
@@ -204,7 +205,7 @@ def _record_asset(body: Dict[str, Any], directory: str, run: Run) -> None:
     run.asset(source, body["name"], body["type"], body["step"], body.get("metadata"))
 
 
-def _record_input(body: Dict[str, Any], run: Run) -> None:
+def _record_input(body: dict[str, Any], run: Run) -> None:
     run = run._opened() if isinstance(run, ChildRun) else run
     if isinstance(run, WorkerRun):
         run._attachments._submit("use", Kind.artifact, body)
@@ -219,7 +220,7 @@ def _deferred(name: str) -> Callable[..., None]:
     return method
 
 
-def _call(name: str, args: List[Any], kwargs: Dict[str, Any], run: Run) -> None:
+def _call(name: str, args: list[Any], kwargs: dict[str, Any], run: Run) -> None:
     """A call is made more than once, so it must not use up an iterator, such as a generator of tags."""
 
     def read(given: Any, key: Any) -> Any:

@@ -1,8 +1,9 @@
 """Connects a run to the diagnosis probe of this process."""
 
 import sys
+from collections.abc import Mapping
 from importlib import import_module
-from typing import Any, Mapping
+from typing import Any
 from weakref import ref
 
 from .._base import ticks

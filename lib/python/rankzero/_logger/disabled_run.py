@@ -2,7 +2,8 @@
 
 import itertools
 import os
-from typing import Any, Callable, Dict, Mapping, Optional
+from collections.abc import Callable, Mapping
+from typing import Any
 
 from .._base.interrupts import is_foreign
 from .._base.values import is_name, items_of, number_of
@@ -14,11 +15,11 @@ _numbers = itertools.count(1)
 
 class _Summary(Summary):
     def __init__(self, logged: Mapping[str, Any], bests: Bests) -> None:
-        assigned: Dict[str, Any] = {}
+        assigned: dict[str, Any] = {}
         super().__init__(bests=bests, assigned=assigned, assign=assigned.__setitem__)
         self._logged = logged
 
-    def _last(self) -> Dict[str, Any]:
+    def _last(self) -> dict[str, Any]:
         numbers = {name: number_of(value)[0] for name, value in dict(self._logged).items()}
         return {**{name: float(one) for name, one in numbers.items() if one is not None}, **self._assigned}
 
@@ -30,14 +31,14 @@ class DisabledRun(SilentRun):
         world_size: int,
         local_rank: int,
         node: str,
-        on_end: Optional[Callable[[], None]] = None,
+        on_end: Callable[[], None] | None = None,
         job: str = "",
     ) -> None:
         """`job` is the rendezvous ID, so that all ranks agree on paths that contain `id`."""
         super().__init__(rank, world_size, local_rank, node, on_end)
         self._id = "disabled-%s-%d" % (job[:12] or os.urandom(6).hex(), next(_numbers))
-        self._temporary: Optional[str] = None
-        self._logged: Dict[str, Any] = {}
+        self._temporary: str | None = None
+        self._logged: dict[str, Any] = {}
         self._bests = Bests()
         self._summary = _Summary(self._logged, self._bests)
 

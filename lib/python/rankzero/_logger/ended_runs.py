@@ -6,9 +6,10 @@ and `runs()` wait for it.
 
 import os
 import threading
+from collections.abc import Callable
 from contextlib import suppress
 from time import monotonic, sleep
-from typing import Callable, Dict, List, NamedTuple, Optional, Set
+from typing import NamedTuple
 
 from .._base.bounded_io import answers
 from .._base.limits import LOGGER_TICK_MS, READ_OWN_POLL_MS, READ_OWN_RUNS
@@ -23,7 +24,7 @@ class EndedRun(NamedTuple):
     instance: str
     dir: str
     """The parent of the run directories."""
-    run: Optional[str]
+    run: str | None
     """None if the agent has not reported the run ID yet."""
     is_alone: bool
     """No other process keeps the run open, so its final status follows at once."""
@@ -32,7 +33,7 @@ class EndedRun(NamedTuple):
     say: Callable[[str], None]
 
 
-_unread: List[EndedRun] = []
+_unread: list[EndedRun] = []
 _is_watched = False
 _lock = threading.Lock()
 
@@ -69,7 +70,7 @@ def _watch() -> None:
                 return
 
 
-def _deliver(runs: List[EndedRun]) -> List[EndedRun]:
+def _deliver(runs: list[EndedRun]) -> list[EndedRun]:
     """Returns the runs that are on their way, and starts an agent if none serves the oldest."""
     pending = [run for run in runs if run.keeper.can_deliver and os.path.exists(run.journal)]
     if pending:
@@ -94,7 +95,7 @@ def wait_until_readable() -> None:
         _unread[:] = [run for run in _unread if run not in runs or run in pending]
 
 
-def _wait_for_none(look: Callable[[], List[EndedRun]]) -> List[EndedRun]:
+def _wait_for_none(look: Callable[[], list[EndedRun]]) -> list[EndedRun]:
     """Polls until no run is left, or none has left for the timeout. Returns those that are left."""
     runs = look()
     left, until = len(runs) + 1, 0.0
@@ -106,19 +107,19 @@ def _wait_for_none(look: Callable[[], List[EndedRun]]) -> List[EndedRun]:
     return runs
 
 
-def _await_statuses(ended: List[EndedRun]) -> List[EndedRun]:
+def _await_statuses(ended: list[EndedRun]) -> list[EndedRun]:
     """Returns the runs whose status does not show that this process has left them."""
-    states: Dict[str, str] = {}
-    final: Set[str] = set()
+    states: dict[str, str] = {}
+    final: set[str] = set()
 
-    def awaited() -> List[EndedRun]:
+    def awaited() -> list[EndedRun]:
         return [
             run
             for run in ended
             if run.instance not in states or (run.is_alone and states[run.instance] != "ended")
         ]
 
-    def look() -> List[EndedRun]:
+    def look() -> list[EndedRun]:
         with suppress(RankzeroError):  # On a hung disk, each further directory would take as long.
             # Each read starts a process, and the awaited runs are among the newest.
             for directory in sorted(_directories(awaited()) - final, reverse=True):
@@ -131,7 +132,7 @@ def _await_statuses(ended: List[EndedRun]) -> List[EndedRun]:
     return [run for run in _wait_for_none(look) if run.instance not in states]
 
 
-def _directories(runs: List[EndedRun]) -> Set[str]:
+def _directories(runs: list[EndedRun]) -> set[str]:
     """A run whose ID is not known is new, so it is among the newest."""
     found = {os.path.join(run.dir, run.run) for run in runs if run.run is not None}
     for parent in {run.dir for run in runs if run.run is None}:
@@ -140,14 +141,14 @@ def _directories(runs: List[EndedRun]) -> Set[str]:
     return found
 
 
-def _names_in(directory: str) -> List[str]:
+def _names_in(directory: str) -> list[str]:
     try:
         return os.listdir(directory) if answers(directory) else []
     except OSError:
         return []
 
 
-def _read_states(directory: str, states: Dict[str, str]) -> Optional[str]:
+def _read_states(directory: str, states: dict[str, str]) -> str | None:
     """Returns the state of the run, and adds it to `states` for each process that has left the run."""
     status = read_status(directory)
     try:

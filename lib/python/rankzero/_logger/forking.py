@@ -1,7 +1,8 @@
 """Validates `fork_from` and `fork_step`, and finds the parent run. A port of lib/logger/selection/fork.ts."""
 
 import os
-from typing import Any, Mapping, NamedTuple, Optional, Union
+from collections.abc import Mapping
+from typing import Any, NamedTuple
 
 from .._base.texts import as_native
 from .._base.values import step_of
@@ -23,7 +24,7 @@ def _is_launched(env: Mapping[str, str]) -> bool:
     return bool(env.get("RANKZERO_RUN") or env.get("RANKZERO_MEETING"))
 
 
-def fork_request(options: Mapping[str, Any], env: Mapping[str, str]) -> Optional[Fork]:
+def fork_request(options: Mapping[str, Any], env: Mapping[str, str]) -> Fork | None:
     """From the arguments, or else from the variables. Raises RankzeroError."""
     names, parent, step = ("fork_from", "fork_step"), options["fork_from"], options["fork_step"]
     if (parent is None and step is None) or (_is_launched(env) and env.get(VARIABLES[0])):
@@ -47,8 +48,8 @@ def fork_request(options: Mapping[str, Any], env: Mapping[str, str]) -> Optional
 
 
 def find_parent(
-    fork: Optional[Fork], env: Mapping[str, str], directory: str, may_resume: bool
-) -> Union[str, RankzeroError, None]:
+    fork: Fork | None, env: Mapping[str, str], directory: str, may_resume: bool
+) -> str | RankzeroError | None:
     """The parent's directory.
 
     If this may be a resumed fork, whose parent can be gone, the error is returned instead of raised.
@@ -66,7 +67,7 @@ def find_parent(
         raise
 
 
-def inherited_optimizer_steps(request: Mapping[str, Any], role: str) -> Optional[int]:
+def inherited_optimizer_steps(request: Mapping[str, Any], role: str) -> int | None:
     """Where the automatic metrics of a fork continue, so that they replace none of the copied ones."""
     state = run_state.parse({run_state.KEY: request.get("forkState")})
     if state is not None:

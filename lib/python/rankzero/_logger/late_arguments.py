@@ -1,7 +1,8 @@
 """Handles the arguments of an `init()` that finds a run already active."""
 
 import os
-from typing import Any, Mapping
+from collections.abc import Mapping
+from typing import Any
 
 from .._base.messages import say_line
 from .._base.settings import read_settings

@@ -3,8 +3,9 @@
 A port of lib/logger/selection/launch-key.ts, which explains it.
 """
 
+from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, Callable, Dict, Optional
+from typing import Any
 
 from .._rank.detect import DEFAULT_ROLE
 from .._rank.job_runs import add_to_job_log, read_job_log
@@ -16,7 +17,7 @@ TOO_LATE = (
     "Pass key and resume to init() on every rank."
 )
 
-Wanted = Optional[Dict[str, Any]]
+Wanted = dict[str, Any] | None
 
 
 def attach_with_launch(request: Request, say: Callable[[str], None]) -> Attached:

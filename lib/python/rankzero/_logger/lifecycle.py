@@ -9,11 +9,12 @@ import os
 import signal
 import sys
 import threading
+from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from importlib import import_module
 from time import monotonic
-from typing import Any, Callable, Dict, List, NamedTuple, Optional, Tuple
+from typing import Any, NamedTuple
 from weakref import ref
 
 from .._base.format import Kind
@@ -48,11 +49,11 @@ class RunFacts(NamedTuple):
     node: str
     dir: str
     """The parent of the run directories."""
-    run: Optional[str]
+    run: str | None
     """The run ID from the environment. Otherwise the agent reports it later."""
-    open: Dict[str, Any]
+    open: dict[str, Any]
     """The first record."""
-    described: Dict[str, Any]
+    described: dict[str, Any]
     """Group, notes and tags, for a record of their own. Empty if there are none."""
     exit_timeout_ms: int
     is_pod: bool
@@ -63,7 +64,7 @@ class RunFacts(NamedTuple):
     """Called once with the exit status, when the run is over for this process."""
 
 
-def exit_of(error: Optional[BaseException]) -> int:
+def exit_of(error: BaseException | None) -> int:
     """The exit status that an uncaught exception gives a process."""
     if error is None:
         return 0
@@ -76,12 +77,12 @@ def exit_of(error: Optional[BaseException]) -> int:
     return error.code & 255 if isinstance(error.code, int) else 1
 
 
-def _is_pruned(error: Optional[BaseException]) -> bool:
+def _is_pruned(error: BaseException | None) -> bool:
     """Optuna stops a trial early with an exception."""
     return isinstance(error, getattr(sys.modules.get("optuna.exceptions"), "TrialPruned", ()))
 
 
-def _describe(error: BaseException) -> Dict[str, str]:
+def _describe(error: BaseException) -> dict[str, str]:
     try:
         message = str(error)
     except Exception:
@@ -124,11 +125,11 @@ class Lifecycle:
         self.keeper = keeper
         self.autolog: Any = None
         """The `autolog.Auto` of this process, once PyTorch is imported."""
-        self.before_end: List[Callable[[], Any]] = []
+        self.before_end: list[Callable[[], Any]] = []
         """Called once, while the run still takes records."""
-        self.standby: Optional[Lifecycle] = None
+        self.standby: Lifecycle | None = None
         """That of the run's `StandbyRun`, which has no thread of its own."""
-        self.delivery: Optional[Delivery] = None
+        self.delivery: Delivery | None = None
         """Set at the end of a run without a supervisor."""
         # An exception that is being handled around init() is no failure: `except ImportError: train()`.
         self.handled_before = sys.exc_info()[1]
@@ -137,22 +138,22 @@ class Lifecycle:
         self._shapes = shapes
         self._pending = pending
         self._attachments = attachments
-        self._first_records: List[Tuple[int, Dict[str, Any]]] = []
+        self._first_records: list[tuple[int, dict[str, Any]]] = []
         """Kind and body of the records of init(), kept until a full disk has room for them."""
         self._pid = os.getpid()
         runtime = facts.open.get("runtime")
         self._imports = None if runtime is None else Imports(runtime["sources"])
-        self._exit: Optional[int] = None
+        self._exit: int | None = None
         """The status with which this process is about to exit, as a hook saw it."""
-        self._error: Optional[Dict[str, str]] = None
+        self._error: dict[str, str] | None = None
         self.is_interrupted = False
         self._ending = False
         self._stop = threading.Event()
-        self._pod: Optional[PodNews] = None
-        self._output: Optional[OutputLog] = None
+        self._pod: PodNews | None = None
+        self._output: OutputLog | None = None
         self._thread = threading.Thread(target=self._monitor, name="rankzero", daemon=True)
 
-    def record_at_start(self, kind: int, body: Dict[str, Any]) -> None:
+    def record_at_start(self, kind: int, body: dict[str, Any]) -> None:
         """Keeps a record until `start` has written the first one."""
         self._first_records.append((kind, body))
 
@@ -255,7 +256,7 @@ class Lifecycle:
 
     # --- the end
 
-    def note(self, exit: Optional[int], error: Optional[BaseException]) -> None:
+    def note(self, exit: int | None, error: BaseException | None) -> None:
         """Keeps what an exit hook saw. `exit` is None for an exception in another thread."""
         if exit is not None:
             self._exit = exit
@@ -272,7 +273,7 @@ class Lifecycle:
             self._exit = None
         self.leave(error)
 
-    def leave(self, error: Optional[BaseException]) -> None:
+    def leave(self, error: BaseException | None) -> None:
         """Ends the run with `error`. For a `sys.exit(1)`, records the exception that led to it."""
         exit = 0 if _is_pruned(error) else exit_of(error)
         if exit != 0 and error is not None:
@@ -338,7 +339,7 @@ class Lifecycle:
         self.write_end(exit, self._error if exit != 0 else None)
 
     @sets_busy
-    def write_end(self, exit: int, error: Optional[Dict[str, str]], signal: Optional[str] = None) -> None:
+    def write_end(self, exit: int, error: dict[str, str] | None, signal: str | None = None) -> None:
         """Writes everything outstanding and the last record. Later calls are counted as refused."""
         recorder = self._recorder
         with recorder.lock:
@@ -353,7 +354,7 @@ class Lifecycle:
                 self._journal.tick()
                 self._write_report()
                 self._attachments.write_dropped_alerts()
-                body: Dict[str, Any] = {"exit": exit} if signal is None else {"exit": None, "signal": signal}
+                body: dict[str, Any] = {"exit": exit} if signal is None else {"exit": None, "signal": signal}
                 if error is not None:
                     body["error"] = error
                 if self.is_interrupted:

@@ -4,7 +4,8 @@ Each rank stores its own value, with its batch size as the weight and `reduce_fx
 Only rank 0 prints warnings, so that a job gets each of them once.
 """
 
-from typing import Any, Dict, Mapping, Optional
+from collections.abc import Mapping
+from typing import Any
 from weakref import WeakKeyDictionary
 
 from .._base.interrupts import raise_if_foreign
@@ -30,16 +31,16 @@ UNREADABLE = (
     "ranks, and monitored metrics may go unchecked. Pass sync_dist=True, or upgrade rankzero"
 )
 
-_declared: "WeakKeyDictionary[Run, Dict[str, str]]" = WeakKeyDictionary()
+_declared: "WeakKeyDictionary[Run, dict[str, str]]" = WeakKeyDictionary()
 """The default reductions that this process has declared in each run."""
 
 
-def log_merged(run: Run, metrics: Mapping[str, Any], step: Optional[int]) -> None:
+def log_merged(run: Run, metrics: Mapping[str, Any], step: int | None) -> None:
     """Logs the arguments of a logger's `log_metrics()`."""
     reductions = _read_reductions(run, metrics)
     if not reductions:
         return run.log(dict(metrics), step=step)
-    by_weight: Dict[Optional[float], Dict[str, Any]] = {}
+    by_weight: dict[float | None, dict[str, Any]] = {}
     for name, value in metrics.items():
         reduction = reductions.get(name)
         if reduction is not None:
@@ -59,7 +60,7 @@ def check_monitors(run: Run, trainer: Any) -> None:
         _warn_unreadable(run, error)
 
 
-def _read_reductions(run: Run, metrics: Mapping[str, Any]) -> Dict[str, Reduction]:
+def _read_reductions(run: Run, metrics: Mapping[str, Any]) -> dict[str, Reduction]:
     try:
         call = logging_call()
         # The run's world size is 1 if the script opened it before Lightning started the other ranks.

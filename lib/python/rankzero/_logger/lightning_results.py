@@ -5,7 +5,8 @@ missing. They never call Lightning's `compute()` or its `metrics` properties, wh
 """
 
 import sys
-from typing import Any, Dict, Iterator, Mapping, NamedTuple, Optional, Tuple
+from collections.abc import Iterator, Mapping
+from typing import Any, NamedTuple
 
 CONNECTORS = tuple(
     package + ".trainer.connectors.logger_connector.logger_connector"
@@ -17,10 +18,10 @@ class Reduction(NamedTuple):
     """How the ranks' values of one metric give the result of `sync_dist=True`."""
 
     reduce: str
-    weight: Optional[float] = None
+    weight: float | None = None
 
 
-def logging_call() -> Optional[Tuple[Any, Mapping[str, Any]]]:
+def logging_call() -> tuple[Any, Mapping[str, Any]] | None:
     """The trainer that is passing `self.log()` values to its loggers, and those values.
 
     None if the caller is the script, a callback such as `LearningRateMonitor`, or Fabric.
@@ -37,7 +38,7 @@ def logging_call() -> Optional[Tuple[Any, Mapping[str, Any]]]:
 
 def reductions_of(
     trainer: Any, sent: Mapping[str, Any], received: Mapping[str, Any], rank: int
-) -> Dict[str, Reduction]:
+) -> dict[str, Reduction]:
     """The reduction of each value in `received` that comes from `self.log()`.
 
     Args:
@@ -48,7 +49,7 @@ def reductions_of(
     """
     results = trainer._results
     on_step = trainer._logger_connector._first_loop_iter is not None
-    by_name: Dict[str, Any] = {}
+    by_name: dict[str, Any] = {}
     # If two results have one name, Lightning logs the later one, and prefers one from outside a dataloader.
     for result in sorted(results.values(), key=lambda one: one.meta.dataloader_idx is None):
         meta = result.meta
@@ -91,7 +92,7 @@ def _is_synchronized(result: Any) -> bool:
     return not result.is_tensor or (result.meta.sync.should and not result.meta.sync.rank_zero_only)
 
 
-def unsynchronized_monitors(trainer: Any) -> Iterator[Tuple[str, str]]:
+def unsynchronized_monitors(trainer: Any) -> Iterator[tuple[str, str]]:
     """The metrics of the running loop that are monitored but not synchronized, each with what monitors it."""
     plateaus = [one for one in trainer.lr_scheduler_configs if one.reduce_on_plateau]
     consumers = [(getattr(callback, "monitor", None), callback) for callback in trainer.callbacks]

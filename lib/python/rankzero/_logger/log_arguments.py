@@ -1,6 +1,7 @@
 """The unusual arguments of log(), which only its slow path reads."""
 
-from typing import Any, Mapping, Sequence, Tuple
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from .._base.values import number_of
 from .arguments import LOG_TAKES, sort_out
@@ -9,7 +10,7 @@ from .recorder import Recorder
 
 def bind(
     recorder: Recorder, values: Any, more: Sequence[Any], step: Any, weight: Any, odd: Mapping[str, Any]
-) -> Tuple[Any, Any, Any]:
+) -> tuple[Any, Any, Any]:
     """Returns values, step and weight of a call with unusual or surplus arguments."""
     named = dict(odd)
     if values is None:

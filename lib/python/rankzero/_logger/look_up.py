@@ -1,6 +1,6 @@
 """Finds an artifact version, and brings its files to this machine (lib/artifact/use.ts)."""
 
-from typing import Any, List
+from typing import Any
 
 from .._base.texts import as_native
 from .._reader.frames import ask_json
@@ -13,7 +13,7 @@ def look_up(run: Run, directory: str, what: str, reference: str) -> Any:
     """Raises LookupError if there is no such version, and RankzeroError if there may be one."""
     project = project_of(run)
     scope = [] if project is None else ["--project=%s" % as_native(project)]
-    caller: List[str] = getattr(run, "_caller_flags", list)()
+    caller: list[str] = getattr(run, "_caller_flags", list)()
     try:
         return ask_json(["--what", what, "--dir", directory, *scope, *caller, "--", as_native(reference)])
     except RankzeroError as error:

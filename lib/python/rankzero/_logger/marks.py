@@ -3,8 +3,6 @@
 native/python/writer.c and the fast path of log() repeat `mark_values`. Callers hold the recorder's lock.
 """
 
-from typing import Optional
-
 from .._base import ticks
 from .._journal.native import RunState, writer
 
@@ -37,7 +35,7 @@ def mark_values(state: RunState, step: int) -> int:
     return PLACEMENTS * ticks.current[0] + (PINNED if step == state._named_step else COUNTED)
 
 
-def mark_given(state: RunState, given: Optional[int], step: int) -> int:
+def mark_given(state: RunState, given: int | None, step: int) -> int:
     """As `mark_values`, for a call with any `step` argument."""
     mark = 0 if type(given) is int else mark_values(state, step)
     return with_placement(mark, NUMBERED) if mark and type(given) is NumberedStep else mark

@@ -6,17 +6,16 @@ Such a run has an empty directory until its aggregator has started, so `read()` 
 import os
 from contextlib import suppress
 from time import monotonic, sleep
-from typing import Dict, Optional
 
 from .._base.limits import ID_WAIT_MS, READ_OWN_POLL_MS
 from ..errors import RankzeroError
 from .status_file import read_status
 
-_opened: Dict[str, str] = {}
+_opened: dict[str, str] = {}
 """Run directories by ID."""
 
 
-def add_opened_run(parent: str, run: Optional[str]) -> None:
+def add_opened_run(parent: str, run: str | None) -> None:
     if run is not None:
         _opened[run] = os.path.join(parent, run)
 

@@ -5,8 +5,9 @@ it, so `texts()` and trackers receive the same lines with and without `rankzero 
 """
 
 from collections import deque
+from collections.abc import Callable, Mapping
 from time import monotonic
-from typing import Any, Callable, Deque, Dict, Mapping
+from typing import Any
 
 from .._base.format import Kind
 from .._base.limits import OUTPUT_BURST_BYTES, OUTPUT_BYTES_PER_S, OUTPUT_LINE_BYTES
@@ -30,7 +31,7 @@ class OutputLog:
         self._recorder = recorder
         self._say = say
         self._is_requested = is_requested
-        self._queue: Deque[Dict[str, Any]] = deque()
+        self._queue: deque[dict[str, Any]] = deque()
         self._allowance: float = OUTPUT_BURST_BYTES
         self._refilled_at = monotonic()
         self._skipped = 0

@@ -5,8 +5,9 @@ of their metrics, is written after them, so each metric keeps the order of its c
 order too, because the aggregator matches them by it. The journal's header has the number of pending points,
 which count as lost if the process is killed.
 """
+from collections.abc import Sequence
 from time import monotonic, sleep
-from typing import Any, Dict, List, Optional, Sequence, Set, Tuple
+from typing import Any
 
 from .._base.device import Arriving, never_free
 from .._base.interrupts import is_foreign
@@ -26,7 +27,7 @@ class Call:
     __slots__ = ("begun", "mark", "names", "numbers", "step", "time", "weight")
 
     def __init__(
-        self, names: List[str], numbers: List[Any], step: int, weight: Optional[float], mark: int = 0
+        self, names: list[str], numbers: list[Any], step: int, weight: float | None, mark: int = 0
     ) -> None:
         self.names = names
         self.numbers = numbers
@@ -34,7 +35,7 @@ class Call:
         self.weight = weight
         self.mark = mark
         self.time = now_ms()
-        self.begun: Dict[int, int] = {}
+        self.begun: dict[int, int] = {}
         """Points in the journal before each of its records, so that none is repeated after a signal."""
 
 
@@ -45,8 +46,8 @@ class PendingValues:
         self._recorder = recorder
         self._journal = recorder.journal
         self._shapes = shapes
-        self.calls: List[Call] = []
-        self._names: Set[str] = set()
+        self.calls: list[Call] = []
+        self._names: set[str] = set()
         """Has at least the metrics of `calls`."""
         self.was_used = False
         """Once true, the background thread polls more often."""
@@ -126,8 +127,8 @@ class PendingValues:
             self._recorder.submit("summary", None, write)
 
     def write(
-        self, shape: Shape, numbers: Sequence[float], step: int, weight: Optional[float], mark: int = 0,
-        call: Optional[Call] = None,
+        self, shape: Shape, numbers: Sequence[float], step: int, weight: float | None, mark: int = 0,
+        call: Call | None = None,
     ) -> None:
         """Writes one record per layout. `call` is given if the values were pending."""
         if shape.best is not None:
@@ -172,10 +173,10 @@ class PendingValues:
         self._journal.promise(more + sum(len(call.numbers) for call in self.calls))
 
     def _read(self, call: Call, until: float) -> None:
-        names: List[str] = []
-        numbers: List[float] = []
-        unfinished: List[str] = []
-        refused: List[Tuple[str, str, Any]] = []
+        names: list[str] = []
+        numbers: list[float] = []
+        unfinished: list[str] = []
+        refused: list[tuple[str, str, Any]] = []
         for name, number in zip(call.names, call.numbers):
             taken, cause = number.read(until) if isinstance(number, Arriving) else (number, "")
             if taken is not None:

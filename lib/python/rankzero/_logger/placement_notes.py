@@ -1,7 +1,5 @@
 """What a launch prints about the run that it got. A port of lib/logger/selection/placement-notes.ts."""
 
-from typing import Optional
-
 from .._rank.detect import DEFAULT_ROLE
 
 NEW_RUN_REASONS = {
@@ -29,7 +27,7 @@ WARNINGS = {
 }
 
 
-def placement_note(verdict: str, role: str, kind: str) -> Optional[str]:
+def placement_note(verdict: str, role: str, kind: str) -> str | None:
     if verdict == "running" and role != DEFAULT_ROLE:
         return (
             "another live process is rank 0 of role '%s', so this one logs to a separate run. To merge "

@@ -7,8 +7,9 @@ file on a disk is read. The agent of the node finds out the rest, once for all i
 import os
 import sys
 import time
+from collections.abc import Mapping
 from contextlib import suppress
-from typing import Any, Dict, List, Mapping, Optional, Set, Tuple
+from typing import Any
 
 from .._base.process import HAS_PROC, proc_start
 from .._base.texts import as_utf8
@@ -22,7 +23,7 @@ OURS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 NOT_SOURCES = (os.path.dirname(getattr(os, "__file__", OURS)) + os.sep, OURS + os.sep)
 
 
-def _start_times() -> Tuple[int, int]:
+def _start_times() -> tuple[int, int]:
     """The earliest and the latest time (ms) at which Python may have started.
 
     A process keeps its start time across `exec`, so that may be the time of a shell that has since checked
@@ -46,12 +47,12 @@ def is_off(env: Mapping[str, str]) -> bool:
     return env.get("RANKZERO_PROVENANCE", "").strip().lower() in OFF
 
 
-def runtime(env: Mapping[str, str]) -> Dict[str, Any]:
+def runtime(env: Mapping[str, str]) -> dict[str, Any]:
     """Nothing where RANKZERO_PROVENANCE says so."""
     if is_off(env):
         return {}
     path = [as_utf8(place) for place in sys.path if isinstance(place, str)]
-    found: Dict[str, Any] = {"python": "%d.%d.%d" % sys.version_info[:3], "path": path[:PLACES_MAX]}
+    found: dict[str, Any] = {"python": "%d.%d.%d" % sys.version_info[:3], "path": path[:PLACES_MAX]}
     with suppress(OSError):  # It was removed, and the program goes on without.
         found["directory"] = as_utf8(os.getcwd())
     script = source_of("__main__", sys.modules.get("__main__"))
@@ -69,10 +70,10 @@ class Imports:
     """The source files of this process, each reported once."""
 
     def __init__(self, known: Any = ()) -> None:
-        self._known: Set[str] = set(known)
+        self._known: set[str] = set(known)
         self._modules = 0
 
-    def take(self) -> List[str]:
+    def take(self) -> list[str]:
         """Those that are new, up to SOURCES_MAX."""
         if len(sys.modules) == self._modules:
             return []
@@ -85,7 +86,7 @@ class Imports:
         return fresh[:SOURCES_MAX]
 
 
-def source_of(name: Any, module: Any) -> Optional[str]:
+def source_of(name: Any, module: Any) -> str | None:
     """None for the standard library and for installed packages and commands."""
     try:
         # Plain attribute access would load a lazy module.

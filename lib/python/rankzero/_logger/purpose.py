@@ -1,8 +1,9 @@
 """Lets a drop-in or framework integration say why it calls `init()`, which helps to choose the run."""
 
 import threading
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from typing import Any, Iterator, Mapping, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 from .._rank.continuing import INTEGRATIONS
 
@@ -10,17 +11,17 @@ from .._rank.continuing import INTEGRATIONS
 class Purpose(NamedTuple):
     kind: str = "script"
     """See `RunClaim` in lib/rank/claim.ts."""
-    state: Optional[str] = None
+    state: str | None = None
     """The state in the checkpoint that the caller has loaded."""
     config: Any = None
     """Tells runs apart in place of a config, and is not logged."""
-    alias: Optional[str] = None
+    alias: str | None = None
     """The ID by which the script knows the run."""
     is_lazy: bool = False
     """A rank may open the run only with its first value, so the ranks may do so at different steps."""
-    choices: Optional[Mapping[str, Any]] = None
+    choices: Mapping[str, Any] | None = None
     """See `TrackerChoices` in lib/record/destination.ts."""
-    drop_in: Optional[Mapping[str, Any]] = None
+    drop_in: Mapping[str, Any] | None = None
     """See `dropIn` of the `open` record in lib/record/index.ts."""
 
     @property
@@ -42,12 +43,12 @@ def current() -> Purpose:
 @contextmanager
 def opening_for(
     kind: str,
-    state: Optional[str] = None,
+    state: str | None = None,
     config: Any = None,
-    alias: Optional[str] = None,
+    alias: str | None = None,
     is_lazy: bool = False,
-    choices: Optional[Mapping[str, Any]] = None,
-    drop_in: Optional[Mapping[str, Any]] = None,
+    choices: Mapping[str, Any] | None = None,
+    drop_in: Mapping[str, Any] | None = None,
 ) -> Iterator[None]:
     before, _thread.purpose = _thread.purpose, Purpose(kind, state, config, alias, is_lazy, choices, drop_in)
     try:

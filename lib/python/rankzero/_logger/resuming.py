@@ -3,7 +3,8 @@
 The validation is that of lib/logger/selection/resuming.ts.
 """
 
-from typing import Any, Dict, Mapping, Optional
+from collections.abc import Mapping
+from typing import Any
 from weakref import WeakSet
 
 from .._base.settings import Settings
@@ -17,7 +18,7 @@ _trained: "WeakSet[Run]" = WeakSet()
 
 def resume_request(
     options: Mapping[str, Any], env: Mapping[str, str], settings: Settings, pool: bool
-) -> Dict[str, Any]:
+) -> dict[str, Any]:
     """The fields of the `open` record that say which run to continue. Raises RankzeroError."""
     mode = options["resume"]
     if mode is not None and mode not in MODES:
@@ -38,7 +39,7 @@ def resume_request(
     return {} if mode is None else {"resume": mode}
 
 
-def begin_training(run: Run, restored_step: Optional[int], state: Optional[Mapping[str, str]]) -> None:
+def begin_training(run: Run, restored_step: int | None, state: Mapping[str, str] | None) -> None:
     """Rewinds a run to the checkpoint that its first training restored, if any. It may have no `state`.
 
     A later training in the process, such as fine-tuning the best checkpoint, must not hide the first one.

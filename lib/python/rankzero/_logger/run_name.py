@@ -1,7 +1,7 @@
 """The value of `run.name`."""
 
 import codecs
-from functools import lru_cache
+from functools import cache
 from typing import TYPE_CHECKING, Any
 
 from .._diagnosis.imports import when_imported
@@ -34,7 +34,7 @@ class RunName(str):
         return codecs.encode, (codecs.encode(self, "rot13"), "rot13")
 
 
-@lru_cache(maxsize=None)
+@cache
 def _register_with_yaml() -> None:
     """YAML libraries choose their output by the exact type. Without this, they refuse or pickle a name."""
     for package in ("yaml", "ruamel.yaml"):

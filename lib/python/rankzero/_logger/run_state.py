@@ -5,8 +5,9 @@ A port of lib/record/run-state.ts and lib/logger/run-state.ts.
 
 import os
 import re
+from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import Any, Callable, Mapping, NamedTuple, Optional, Tuple
+from typing import Any, NamedTuple
 
 from .._base.limits import STEP_MAX
 from .._base.texts import as_native
@@ -30,12 +31,12 @@ class RunState(NamedTuple):
     instance: str
     ordinal: int
     time: int
-    step: Optional[int]
-    optimizer_steps: Optional[int]
+    step: int | None
+    optimizer_steps: int | None
     job: str
-    run: Optional[str]
+    run: str | None
     role: str
-    rank: Optional[int] = None
+    rank: int | None = None
     """The rank, above 0, that has counted `step`. Its calls may be stored at other steps."""
 
     def __str__(self) -> str:
@@ -43,7 +44,7 @@ class RunState(NamedTuple):
         return ":".join("" if field is None else str(field) for field in fields)
 
 
-def parse(state: Any) -> Optional[RunState]:
+def parse(state: Any) -> RunState | None:
     """None if it is not what `state_dict()` returns."""
     text = state.get(KEY) if isinstance(state, Mapping) else None
     match = re.fullmatch(PATTERN, text, re.ASCII) if isinstance(text, str) else None
@@ -67,9 +68,9 @@ class Place(NamedTuple):
     """Parent of the run directories."""
     jobs: Mapping[str, int] = {}
     """When each earlier job of the role started, by the beginning of its rendezvous ID."""
-    parent: Optional[str] = None
+    parent: str | None = None
     """The directory of the parent of a new fork."""
-    fork_state: Optional[str] = None
+    fork_state: str | None = None
 
 
 class States:
@@ -77,7 +78,7 @@ class States:
         self._place = place
         self._instance, self._job = place.instance[:INSTANCE_CHARS], place.meeting[:JOB_CHARS]
         self._jobs = {self._job: int(now_ms()), **place.jobs}
-        self._silent: Optional[RunState] = None
+        self._silent: RunState | None = None
         """Stands for its own states without a step."""
         self._taken = 0
 
@@ -86,9 +87,9 @@ class States:
         step: int,
         has_logged: bool,
         has_counted: bool,
-        loaded: Optional[RunState],
-        optimizer_steps: Optional[int],
-        run: Optional[str],
+        loaded: RunState | None,
+        optimizer_steps: int | None,
+        run: str | None,
     ) -> RunState:
         """A rank that has logged nothing cannot say where the others continue.
 
@@ -111,7 +112,7 @@ class States:
         self._silent = loaded or state
         return state._replace(step=None)
 
-    def is_own(self, state: RunState, run: Optional[str]) -> bool:
+    def is_own(self, state: RunState, run: str | None) -> bool:
         """Whether it is a state of this role in this run or in an ancestor."""
         return state.role == self._place.role and (
             _is_of(state, run, self._jobs) or self._is_of_parent(state)
@@ -125,9 +126,7 @@ class States:
         """Whether this process has to ask the ledger where it continues."""
         return state.step is None or self._place.rank < min(state.rank or 0, LOOKUP_RANKS)
 
-    def step_of(
-        self, state: RunState, run: Optional[str], otherwise: int, warn: Callable[[str], None]
-    ) -> int:
+    def step_of(self, state: RunState, run: str | None, otherwise: int, warn: Callable[[str], None]) -> int:
         """Asks the ledger if it must, and warns of a guess. `otherwise`: if neither has a step."""
         if state.step is not None and not self.needs_ledger(state):
             return state.step
@@ -161,11 +160,11 @@ class States:
         return _is_of(state, run, continuation.get("jobs", {}))
 
 
-def _is_of(state: RunState, run: Optional[str], jobs: Mapping[str, int]) -> bool:
+def _is_of(state: RunState, run: str | None, jobs: Mapping[str, int]) -> bool:
     return (run is not None and state.run == run) or (state.job in jobs and state.time >= jobs[state.job])
 
 
-def continuation_in(directory: str, role: str) -> Tuple[Optional[str], Mapping[str, Any]]:
+def continuation_in(directory: str, role: str) -> tuple[str | None, Mapping[str, Any]]:
     """The ID of a stored run, and the `Continuation` of one of its roles, as far as they can be read."""
     with suppress(ValueError, LookupError, TypeError):
         status = read_status(directory)

@@ -3,7 +3,7 @@
 import os
 from contextlib import suppress
 from time import monotonic, sleep
-from typing import Any, Optional
+from typing import Any
 
 from ..errors import RankzeroError
 from ..types import Run
@@ -20,7 +20,7 @@ POLL_S = 0.02
 STATUS_POLL_S = 0.1
 
 
-def settle(run: Optional[Run], in_status: bool = False) -> None:
+def settle(run: Run | None, in_status: bool = False) -> None:
     """Until what this process has logged can be read, or SETTLE_S.
 
     Args:
@@ -30,7 +30,7 @@ def settle(run: Optional[Run], in_status: bool = False) -> None:
     began = monotonic()
     until = began + SETTLE_S
     target = run._target if isinstance(run, ChildRun) else run
-    journal: Optional[Any] = target._journal if isinstance(target, WorkerRun) else None
+    journal: Any | None = target._journal if isinstance(target, WorkerRun) else None
     if journal is None:
         return
     while journal.acked() < journal.seq() and monotonic() < until:
@@ -56,7 +56,7 @@ def _wait_for_matching(run: WorkerRun, journal: Any, began: float) -> None:
         sleep(STATUS_POLL_S)
 
 
-def _has_ledger(run_dir: Optional[str]) -> bool:
+def _has_ledger(run_dir: str | None) -> bool:
     return run_dir is not None and os.path.exists(os.path.join(run_dir, "ledger.sqlite"))
 
 
@@ -65,7 +65,7 @@ def _shows(status: Any, instance: str, logged: int) -> bool:
     return any(one["admitted"] + one["lost"] >= logged for one in own)
 
 
-def _wait_for_status(run_dir: Optional[str], journal: Any, until: float) -> None:
+def _wait_for_status(run_dir: str | None, journal: Any, until: float) -> None:
     first = status = read_status(run_dir)
     if not _has_ledger(run_dir):
         return

@@ -10,8 +10,8 @@ import os
 import select
 import signal
 import threading
+from collections.abc import Callable
 from contextlib import suppress
-from typing import Callable, Optional, Tuple
 
 from .._base.process import pid_namespace, proc_file
 from .._journal import forks
@@ -20,7 +20,7 @@ HOST_PID_NAMESPACE = 0xEFFFFFFC
 """Inode of the host's PID namespace (PROC_PID_INIT_INO)."""
 EXIT_STATUS = 128 + signal.SIGTERM
 
-_pipe: Optional[Tuple[int, int]] = None
+_pipe: tuple[int, int] | None = None
 _forking = threading.local()
 _has_fork_hooks = False
 
@@ -35,7 +35,7 @@ class _Output:
         return self._fd
 
 
-_output: Callable[[], Optional[_Output]] = lambda: None  # noqa: E731
+_output: Callable[[], _Output | None] = lambda: None  # noqa: E731
 
 
 def is_container_command() -> bool:
@@ -65,7 +65,7 @@ def install(end_runs: Callable[[], None]) -> None:
         pass  # No descriptor or thread is left: SIGTERM keeps its default action.
 
 
-def is_received(timeout_ms: Optional[int] = 0) -> bool:
+def is_received(timeout_ms: int | None = 0) -> bool:
     """Whether SIGTERM has arrived, within the timeout; None waits forever. The pipe is never read."""
     if _pipe is None:
         return False

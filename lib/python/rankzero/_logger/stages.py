@@ -1,6 +1,7 @@
 """Lets each stage of a resumed job continue its own run. A port of lib/logger/selection/stages.ts."""
 
-from typing import Any, Callable, Dict, Optional
+from collections.abc import Callable
+from typing import Any
 
 from .._base.digest import digest_of
 from .._rank.command import command_words
@@ -9,7 +10,7 @@ from .attach import Attached, Request, ask_for_run, told_by_supervisor
 
 DIGEST_CHARS = 6
 
-_first: Dict[str, Attached] = {}
+_first: dict[str, Attached] = {}
 """What this process has found as the first run, by job."""
 
 
@@ -30,11 +31,11 @@ class Stage:
         if place.is_side or place.parent or identity.pool or identity.role != DEFAULT_ROLE:
             self._of = None
 
-    def fields(self) -> Dict[str, Any]:
+    def fields(self) -> dict[str, Any]:
         """For the `open` record."""
         return {"stage": {"of": self._of, "label": self._label}} if self._of else {}
 
-    def find(self, state: Optional[str], say: Callable[[str], None]) -> Optional[Attached]:
+    def find(self, state: str | None, say: Callable[[str], None]) -> Attached | None:
         """The run to use instead of `found`, if any. `state`: that of the checkpoint that was loaded."""
         if not self._of or self._since is None:
             return None

@@ -1,7 +1,6 @@
 """A journal that joins its run only if the process dies. See docs/contributing/journal.md."""
 
 import os
-from typing import Optional
 
 from .._base.format import Kind
 from .._base.limits import CHILD_RING_BYTES
@@ -38,7 +37,7 @@ class StandbyRun(WorkerRun):
                 self._journal.discard()
 
 
-def open_standby(parent: WorkerRun) -> Optional[StandbyRun]:
+def open_standby(parent: WorkerRun) -> StandbyRun | None:
     """Returns None if no directory can hold the journal."""
     options = parent._journal._place.options
     if options is None:

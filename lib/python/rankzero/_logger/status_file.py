@@ -2,12 +2,12 @@
 
 import json
 import os
-from typing import Any, Dict, Optional
+from typing import Any
 
 from .._base.bounded_io import read_aside
 
 
-def read_status(directory: Optional[str]) -> Dict[str, Any]:
+def read_status(directory: str | None) -> dict[str, Any]:
     """Returns the status of a run, which is empty if it has no valid one.
 
     A subprocess reads it, because a process cannot interrupt its own read of a hung disk.

@@ -1,7 +1,5 @@
 """Records from which the aggregator learns how to treat the steps of a process."""
 
-from typing import Optional, Set
-
 from .._base.format import Kind
 from .recorder import Recorder
 
@@ -9,8 +7,8 @@ from .recorder import Recorder
 class StepFacts:
     def __init__(self, recorder: Recorder) -> None:
         self._recorder = recorder
-        self._repeated: Set[str] = set()
-        self.awaited: Optional[str] = None
+        self._repeated: set[str] = set()
+        self.awaited: str | None = None
         """What the last loaded state waits for, until an optimizer steps."""
 
     def write_load(self, state: str, has_optimizer: bool) -> bool:

@@ -2,8 +2,9 @@
 
 import os
 import sys
+from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, Callable, Dict, Optional
+from typing import Any
 
 from .._base.format import STOP_AT, STOPPABLE_AT, Kind
 from .._base.messages import say_once
@@ -42,15 +43,15 @@ class StopFlag:
             self._record({"type": "stopped", "step": None if step < 0 else step})
         self.has_stopped = True
 
-    def _record(self, event: Dict[str, Any]) -> None:
+    def _record(self, event: dict[str, Any]) -> None:
         self._recorder.submit("should_stop", None, lambda: self._recorder.payload(Kind.event, event))
 
 
-latest: Optional[StopFlag] = None
+latest: StopFlag | None = None
 """That of the last call, so that an outer loop still sees the stop after the end of the run."""
 
 
-def should_stop(flag: Optional[StopFlag], world_size: int, agree: Optional[Agree]) -> bool:
+def should_stop(flag: StopFlag | None, world_size: int, agree: Agree | None) -> bool:
     """`flag` is None in a process that records nothing, which still takes part in the collective."""
     global latest
     latest = flag

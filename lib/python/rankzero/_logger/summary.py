@@ -5,20 +5,13 @@ best. Out: mappings to read. Invariant: a metric without a best costs log() noth
 """
 import re
 import struct
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from math import isfinite
 from typing import (
     TYPE_CHECKING,
     Any,
-    Callable,
-    Dict,
-    Iterable,
-    Iterator,
-    List,
-    Mapping,
     NamedTuple,
     Optional,
-    Sequence,
-    Tuple,
 )
 
 from .._base.format import REST, SEQ_MASK, SIZE_AND_MARK
@@ -55,13 +48,13 @@ class Bests:
     """The best value of each metric that define() named, by itself or by a pattern, from then on."""
 
     def __init__(self) -> None:
-        self._said: Dict[str, bool] = {}
+        self._said: dict[str, bool] = {}
         """Pattern to whether the highest is the best."""
-        self._globs: List[str] = []
+        self._globs: list[str] = []
         """The patterns that have a `*`."""
-        self.values: Dict[str, float] = {}
-        self.last_state: Optional[RunState] = None
-        self._history: Dict[str, List[Improvement]] = {}
+        self.values: dict[str, float] = {}
+        self.last_state: RunState | None = None
+        self._history: dict[str, list[Improvement]] = {}
 
     def define(self, pattern: str, best: str) -> None:
         is_max = best == "max"
@@ -78,7 +71,7 @@ class Bests:
     def is_defined(self, name: str) -> bool:
         return self._is_max(name) is not None
 
-    def among(self, names: Sequence[str]) -> Optional[List[Tracked]]:
+    def among(self, names: Sequence[str]) -> list[Tracked] | None:
         """Those of a call's metrics that have one; None: none has, as in most calls."""
         if not self._said:
             return None
@@ -86,7 +79,7 @@ class Bests:
         return [Tracked(at, name, is_max) for at, name, is_max in found if is_max is not None] or None
 
     def take(
-        self, tracked: Iterable[Tracked], numbers: Sequence[float], step: int, time: Optional[float] = None
+        self, tracked: Iterable[Tracked], numbers: Sequence[float], step: int, time: float | None = None
     ) -> None:
         """What is not finite is no best."""
         for at, name, is_max in tracked:
@@ -123,7 +116,7 @@ class Bests:
             else:
                 self.values.pop(name, None)
 
-    def _is_max(self, name: str) -> Optional[bool]:
+    def _is_max(self, name: str) -> bool | None:
         """By its own name first, then by the longest pattern; as lib/state/metrics.ts has it."""
         patterns = [name] if name in self._said else [each for each in self._globs if matches(each, name)]
         return self._said[min(patterns, key=lambda each: (-len(each), each))] if patterns else None
@@ -144,8 +137,8 @@ class Summary(Mapping[str, Any]):
     """
 
     def __init__(
-        self, layouts: Sequence[Layout] = (), bests: Optional[Bests] = None,
-        arrive: Callable[[], None] = lambda: None, assigned: Optional[Mapping[str, Any]] = None,
+        self, layouts: Sequence[Layout] = (), bests: Bests | None = None,
+        arrive: Callable[[], None] = lambda: None, assigned: Mapping[str, Any] | None = None,
         assign: Callable[[str, Any], None] = lambda key, value: None,
     ) -> None:
         """`arrive` waits for values that are on their way from a device. `assign` adds to `assigned`."""
@@ -191,7 +184,7 @@ class Summary(Mapping[str, Any]):
         return self.get(key, value)
 
     @property
-    def best(self) -> Dict[str, float]:
+    def best(self) -> dict[str, float]:
         """The best value that this process logged, for each metric with `run.define(metric, best=...)`."""
         self._arrive()
         return {} if self._bests is None else dict(self._bests.values)
@@ -208,10 +201,10 @@ class Summary(Mapping[str, Any]):
     def __repr__(self) -> str:
         return repr(self._last())
 
-    def _last(self) -> Dict[str, Any]:
+    def _last(self) -> dict[str, Any]:
         self._arrive()
         records = [(layout, layout.last) for layout in list(self._layouts) if layout.last]
-        values: Dict[str, float] = {}
+        values: dict[str, float] = {}
         # A metric may be in several layouts: the newest record is the last to speak.
         for layout, record in sorted(records, key=lambda each: _order_of(each[1])):
             numbers = struct.unpack_from("<%dd" % layout.count, record, len(record) - 8 * layout.count)
@@ -219,7 +212,7 @@ class Summary(Mapping[str, Any]):
         return {**values, **self._assigned}
 
 
-def _order_of(record: bytes) -> Tuple[int, float]:
+def _order_of(record: bytes) -> tuple[int, float]:
     """Its seq; of records that found no room, which have the same one, the time."""
     _, mark = SIZE_AND_MARK.unpack_from(record)
     _, _, _, time = REST.unpack_from(record, SIZE_AND_MARK.size)

@@ -2,7 +2,8 @@
 
 import os
 import threading
-from typing import Any, Dict, Mapping, Optional
+from collections.abc import Mapping
+from typing import Any
 from weakref import WeakKeyDictionary, WeakSet
 
 from .._base import active_run
@@ -25,7 +26,7 @@ _ours: "WeakSet[Run]" = WeakSet()
 """Started by an integration, which may therefore end them."""
 _predecessors: "WeakKeyDictionary[Run, WorkerRun]" = WeakKeyDictionary()
 """The script's own run, for those that have taken its place."""
-_locks: Dict[int, Any] = {}
+_locks: dict[int, Any] = {}
 """By process ID: another thread may hold it during a fork."""
 
 
@@ -33,11 +34,11 @@ def _lock() -> Any:
     return _locks.setdefault(os.getpid(), threading.RLock())
 
 
-def current(options: Mapping[str, Any]) -> Optional[Run]:
+def current(options: Mapping[str, Any]) -> Run | None:
     return options.get(INTO) or start.current()
 
 
-def join(options: Mapping[str, Any], kind: str = "evaluation", state: Optional[State] = None) -> Run:
+def join(options: Mapping[str, Any], kind: str = "evaluation", state: State | None = None) -> Run:
     """The open run, or else a new one. `options` are the arguments of `init()`; the rest is a `Purpose`."""
     run = current(options)
     if run is not None and (INTO in options or is_held(run)):
@@ -46,7 +47,7 @@ def join(options: Mapping[str, Any], kind: str = "evaluation", state: Optional[S
         return _init(options)
 
 
-def begin(options: Mapping[str, Any], continues: bool = False, state: Optional[State] = None) -> Run:
+def begin(options: Mapping[str, Any], continues: bool = False, state: State | None = None) -> Run:
     """The run for a training that is starting.
 
     Args:
@@ -88,7 +89,7 @@ def is_held(run: Any) -> bool:
     return run is not None and (run in _held or (run._where is not None and run._where.follows_training))
 
 
-def may_be_of(run: Any, state: Optional[State]) -> bool:
+def may_be_of(run: Any, state: State | None) -> bool:
     """False only if the `state_dict()` in a checkpoint shows that another run has saved it."""
     parsed = run_state.parse(state)
     return parsed is None or not isinstance(run, WorkerRun) or run._states.is_own(parsed, run._known_id())

@@ -2,7 +2,8 @@
 
 import sys
 import threading
-from typing import Any, Mapping, NamedTuple
+from collections.abc import Mapping
+from typing import Any, NamedTuple
 
 from .._base.values import plain
 from .._rank.detect import ARGUMENT, Identity

@@ -1,6 +1,7 @@
 """Finds the step at which the script logs the values of each optimizer update."""
 
-from typing import Any, Callable, List, Optional
+from collections.abc import Callable
+from typing import Any
 
 from .._base.call_sites import AFTER, BEFORE, Site, current_site, position_of
 from .marks import NO_STEP
@@ -16,15 +17,15 @@ class UpdateSteps:
     def __init__(self, run: Callable[[], Any]) -> None:
         """`run` returns the run, or None once it is gone."""
         self._run = run
-        self._before: List[Span] = []
-        self._after: List[Span] = []
+        self._before: list[Span] = []
+        self._after: list[Span] = []
         """Metrics that the loop logs before the update, and those that it logs once after it or elsewhere."""
         self._has_micro_steps = False
         """Calls that follow the update in the loop's code also ran before the first one."""
         self._sites = 0
         self._updates = 0
         self._first_update: Site = []
-        self._step: Optional[int] = None
+        self._step: int | None = None
         """The script's step at the latest update. None before the first."""
         self._first_free = 0
         """The lowest step that the script had not logged by the latest update."""
@@ -102,7 +103,7 @@ class UpdateSteps:
         self._step, self._first_free = step, step + bool(sites)
         return previous
 
-    def _classify(self, sites: List[Any]) -> None:
+    def _classify(self, sites: list[Any]) -> None:
         update, is_first = current_site(), self._step is None
         for span, site in sites[self._sites :]:
             self._sites += 1
@@ -119,7 +120,7 @@ class UpdateSteps:
                 self._after.append(span)
 
 
-def _last(spans: List[Span]) -> int:
+def _last(spans: list[Span]) -> int:
     last = NO_STEP
     for span in spans:  # Faster than max() for the usual one or two.
         if span.last > last:

@@ -2,9 +2,9 @@
 
 import json
 import os
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from math import inf
-from typing import Callable, Iterable
 
 from .._base.limits import SAME_SIGNAL_MS, UPLOAD_SHOWN_MS, UPLOAD_STALL_MS
 from .._journal.writer import now_ms

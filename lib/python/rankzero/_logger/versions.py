@@ -5,8 +5,9 @@ In: a path, bytes, or a reference. Out: the body of a record. Bytes are stored a
 """
 import os
 import re
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from time import monotonic, sleep
-from typing import Any, Callable, Dict, Iterable, Mapping, Optional, Sequence, Tuple
+from typing import Any
 
 from .._base.limits import ANSWER_POLL_MS, ARTIFACT_ERROR_CHARS_MAX, ARTIFACT_NAME_CHARS_MAX
 from .._base.messages import say_line
@@ -27,12 +28,12 @@ class Artifact:
         step: The step that was passed, or None.
     """
 
-    def __init__(self, answer: Callable[[], Any], name: str, step: Optional[int]) -> None:
+    def __init__(self, answer: Callable[[], Any], name: str, step: int | None) -> None:
         self.name = name
         self.step = step
         self._answer = answer
 
-    def wait(self, timeout: Optional[float] = None) -> Optional[str]:
+    def wait(self, timeout: float | None = None) -> str | None:
         """Blocks until the version is stored. `rankzero status` shows what is still missing.
 
         Args:
@@ -44,7 +45,7 @@ class Artifact:
         """
         return self._wait(timeout) or None
 
-    def _wait(self, timeout: Optional[float]) -> Optional[str]:
+    def _wait(self, timeout: float | None) -> str | None:
         """Returns "" if there is no version, and None on timeout."""
         until = None if timeout is None else monotonic() + timeout
         while True:
@@ -69,14 +70,14 @@ NONE = Artifact(lambda: {"version": None}, "", None)
 class Assembled:
     """Base of a path-like source that a drop-in assembles from several files and references."""
 
-    references: Sequence[Dict[str, Any]] = ()
+    references: Sequence[dict[str, Any]] = ()
     is_read_in_place = False
 
     def on_fallback(self) -> None:
         self.is_read_in_place = True
 
 
-def why_no_name(name: Any) -> Optional[str]:
+def why_no_name(name: Any) -> str | None:
     """As lib/artifact/core-names.ts has it: versions are written `name:3`, and laid out in folders."""
     if not isinstance(name, str) or not 0 < len(name) <= ARTIFACT_NAME_CHARS_MAX:
         return "its name must have 1 to %d characters" % ARTIFACT_NAME_CHARS_MAX
@@ -89,8 +90,8 @@ def why_no_name(name: Any) -> Optional[str]:
 
 def artifact_body(
     directory: str, name: Any, source: Any, kind: Any, step: Any, aliases: Iterable[str], metadata: Any,
-    sharded: Optional[bool], policy: Any,
-) -> Dict[str, Any]:
+    sharded: bool | None, policy: Any,
+) -> dict[str, Any]:
     """`directory`: parent of the run directories, whose store takes bytes."""
     why = why_no_name(name)
     if why is not None:
@@ -110,7 +111,7 @@ def artifact_body(
     return {**body, **_placed(directory, name, source)}
 
 
-def failed_body(name: Any, step: Any, error: str) -> Optional[Dict[str, Any]]:
+def failed_body(name: Any, step: Any, error: str) -> dict[str, Any] | None:
     """The record of a call that failed, for `audit`. None: the call has no name to report."""
     if not isinstance(name, str) or name == "":
         return None
@@ -119,7 +120,7 @@ def failed_body(name: Any, step: Any, error: str) -> Optional[Dict[str, Any]]:
     return {"failed": {"name": name[:ARTIFACT_NAME_CHARS_MAX], "step": number, "error": error}}
 
 
-def use_body(look_up: Callable[[str], Any], reference: Any) -> Tuple[Dict[str, Any], Optional[str]]:
+def use_body(look_up: Callable[[str], Any], reference: Any) -> tuple[dict[str, Any], str | None]:
     """Which version that is now, and where its files are; of a URI, where this machine has them."""
     if not isinstance(reference, str):
         raise ValueError("the reference must be a str, such as digits:latest or s3://bucket/key")
@@ -131,7 +132,7 @@ def use_body(look_up: Callable[[str], Any], reference: Any) -> Tuple[Dict[str, A
     return body, found["path"] and as_native(found["path"])
 
 
-def _placed(directory: str, name: str, source: Any) -> Dict[str, Any]:
+def _placed(directory: str, name: str, source: Any) -> dict[str, Any]:
     if isinstance(source, (bytes, bytearray, memoryview)):
         return {"content": keep(directory, bytes(source))}
     if isinstance(source, (str, os.PathLike)):

@@ -4,19 +4,20 @@ In: classes, as numbers or words, in lists, arrays or tensors; or a matrix. Out:
 have counts. Invariant: no library is imported here.
 """
 from collections import Counter
-from typing import Any, Dict, List, Optional, Sequence, Tuple, Union
+from collections.abc import Sequence
+from typing import Any
 
 from .._base.format import json_bytes
 from .._base.limits import RECORD_BYTES_MAX
 from .._base.values import step_of
 
-Class = Union[int, str]
+Class = int | str
 
 PART_CELLS = 15_000
 CELLS_MAX = 2**21
 
 
-def confusion_of(actual: Any, predicted: Any, labels: Optional[Sequence[Any]]) -> Dict[str, Any]:
+def confusion_of(actual: Any, predicted: Any, labels: Sequence[Any] | None) -> dict[str, Any]:
     """`predicted` None: `actual` is a matrix. Raises ValueError where something is not a class."""
     given = None if labels is None else _list_of(labels)
     names = None if given is None else _distinct([str(label) for label in given])
@@ -25,8 +26,8 @@ def confusion_of(actual: Any, predicted: Any, labels: Optional[Sequence[Any]]) -
     rows, columns = _list_of(actual), _list_of(predicted)
     if len(rows) != len(columns):
         raise ValueError("the lengths differ: %d actual and %d predicted classes" % (len(rows), len(columns)))
-    pairs: Dict[Tuple[Any, Any], int] = Counter(zip(rows, columns))
-    found: Dict[Any, Class] = {value: _class_of(value) for pair in pairs for value in pair}
+    pairs: dict[tuple[Any, Any], int] = Counter(zip(rows, columns))
+    found: dict[Any, Class] = {value: _class_of(value) for pair in pairs for value in pair}
     if names is None:
         numbers = sorted({each for each in found.values() if isinstance(each, int)})
         names = [*map(str, numbers), *sorted({each for each in found.values() if isinstance(each, str)})]
@@ -42,7 +43,7 @@ def confusion_of(actual: Any, predicted: Any, labels: Optional[Sequence[Any]]) -
     return _confusion(names, [(at[a], at[b], count) for (a, b), count in pairs.items()])
 
 
-def _of_matrix(rows: List[List[Any]], names: Optional[List[str]]) -> Dict[str, Any]:
+def _of_matrix(rows: list[list[Any]], names: list[str] | None) -> dict[str, Any]:
     names = [str(place) for place in range(len(rows))] if names is None else names
     if any(len(row) != len(rows) for row in rows) or len(names) != len(rows):
         raise ValueError("the matrix must be square, with one label per class")
@@ -52,11 +53,11 @@ def _of_matrix(rows: List[List[Any]], names: Optional[List[str]]) -> Dict[str, A
     return _confusion(names, [(a, b, count) for a, b, count in cells if count])
 
 
-def _confusion(names: List[str], cells: List[Tuple[int, int, int]]) -> Dict[str, Any]:
+def _confusion(names: list[str], cells: list[tuple[int, int, int]]) -> dict[str, Any]:
     return {"labels": names, "cells": [number for cell in sorted(cells) for number in cell]}
 
 
-def _list_of(values: Any) -> List[Any]:
+def _list_of(values: Any) -> list[Any]:
     for method in ("detach", "cpu", "tolist"):
         values = getattr(values, method)() if hasattr(values, method) else values
     if isinstance(values, (str, bytes)) or not hasattr(values, "__iter__"):
@@ -75,27 +76,27 @@ def _class_of(value: Any) -> Class:
     return number
 
 
-def _places_in(names: List[str]) -> Dict[str, int]:
+def _places_in(names: list[str]) -> dict[str, int]:
     return {name: place for place, name in enumerate(names)}
 
 
-def _distinct(names: List[str]) -> List[str]:
+def _distinct(names: list[str]) -> list[str]:
     """Ranks merge classes by their labels, and ImageNet has two called `crane`."""
-    seen: Dict[str, int] = Counter()
+    seen: dict[str, int] = Counter()
     for at, name in enumerate(names):
         seen[name] += 1
         names[at] = name if seen[name] == 1 else "%s (%d)" % (name, seen[name])
     return names
 
 
-def _place_of(value: Class, places: Dict[str, int], count: int, by_label: bool) -> int:
+def _place_of(value: Class, places: dict[str, int], count: int, by_label: bool) -> int:
     place = places.get(str(value)) if by_label or isinstance(value, str) else value
     if place is None or not 0 <= place < count:
         raise ValueError("class %.40r is out of range for %d labels" % (value, count))
     return place
 
 
-def parts_of(confusion: Dict[str, Any]) -> List[Dict[str, Any]]:
+def parts_of(confusion: dict[str, Any]) -> list[dict[str, Any]]:
     """A matrix that is too large for one record, as several. See `Confusion.part`."""
     cells, size = confusion["cells"], 3 * PART_CELLS
     if len(cells) > 3 * CELLS_MAX or len(json_bytes(confusion["labels"])) > RECORD_BYTES_MAX // 2:

@@ -4,9 +4,11 @@ In: numbers, as whatever library has them. Out: the same bins as for any other h
 Invariants: no library is imported here: a value brings its own; a GPU counts what lies on it, a piece at a
 time, so that training keeps its memory. Of a sharded DTensor it is the local shard.
 """
+import itertools
 import math
 import sys
-from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Sequence, Tuple
+from collections.abc import Iterator, Sequence
+from typing import Any, NamedTuple
 
 from .._base.dtensor import is_dtensor, is_sharded, local_shard, whole
 from .._base.limits import HISTOGRAM_BINS_MAX
@@ -33,8 +35,8 @@ class Part(NamedTuple):
     counts: Sequence[int] = ()
     nan: int = 0
     inf: int = 0
-    min: Optional[float] = None
-    max: Optional[float] = None
+    min: float | None = None
+    max: float | None = None
     sum: float = 0.0
     squares: float = 0.0
 
@@ -44,11 +46,11 @@ class Bins(NamedTuple):
 
     counts: Any
     edges: Any
-    sums: Optional[Tuple[Any, Any]] = None
+    sums: tuple[Any, Any] | None = None
     """The sum of the values and the sum of their squares, if they are known."""
 
 
-def histogram_of(values: Any) -> Dict[str, Any]:
+def histogram_of(values: Any) -> dict[str, Any]:
     """Raises ValueError where something is not a number."""
     bins = _precomputed(values)
     if bins is not None:
@@ -59,7 +61,7 @@ def histogram_of(values: Any) -> Dict[str, Any]:
     return merged(list(_parts_of(values)))
 
 
-def merged(parts: Sequence[Part]) -> Dict[str, Any]:
+def merged(parts: Sequence[Part]) -> dict[str, Any]:
     """The histogram of all values together."""
     filled = [part for part in parts if part.counts]
     e = max((part.e for part in filled), default=0)
@@ -85,14 +87,14 @@ def _clamped(value: float) -> float:
     return min(MAX, max(-MAX, value))
 
 
-def _fit(e: int, low: int, high: int) -> Tuple[int, int, int]:
+def _fit(e: int, low: int, high: int) -> tuple[int, int, int]:
     """Exponent and ends of the narrowest bins that are not too many."""
     while high - low >= HISTOGRAM_BINS_MAX:
         e, low, high = e + 1, low >> 1, high >> 1
     return e, low, high
 
 
-def _bins_for(low: float, high: float) -> Tuple[int, int, int]:
+def _bins_for(low: float, high: float) -> tuple[int, int, int]:
     """… of values from `low` to `high`."""
     largest = max(-low, high)
     # From here on the numbers of bins are exact doubles.
@@ -115,7 +117,7 @@ def _parts_of(values: Any) -> Iterator[Part]:
         for at in range(0, len(flat), PIECE):
             yield _of_array(library, flat[at:at + PIECE])
         return
-    plain: List[float] = []
+    plain: list[float] = []
     for value in _each(values):
         number = value if type(value) is float else None if is_dtensor(value) else number_of(value)[0]
         if number is not None:
@@ -141,7 +143,7 @@ def _named(value: Any) -> str:
         "a value of type %s" % type(value).__name__)
 
 
-def _array_of(values: Any) -> Optional[Tuple[Any, Any]]:
+def _array_of(values: Any) -> tuple[Any, Any] | None:
     """Its library, and its values in one row; None: it is no array of numbers."""
     torch, numpy = sys.modules.get("torch"), sys.modules.get("numpy")
     if torch is not None and isinstance(values, torch.Tensor):
@@ -216,7 +218,7 @@ def _length(values: Any) -> int:
     return len(values) if hasattr(values, "__len__") and getattr(values, "shape", None) != () else 0
 
 
-def _precomputed(values: Any) -> Optional[Bins]:
+def _precomputed(values: Any) -> Bins | None:
     """The counts and edges that `values` holds; None if it holds samples."""
     if isinstance(values, Bins):
         return values
@@ -254,7 +256,7 @@ def _is_histogram(counts: Any, edges: Any) -> bool:
     return bool((edges[1:] > edges[:-1]).all() and (counts >= 0).all() and (counts % 1 == 0).all())
 
 
-def _list_of(values: Any) -> List[float]:
+def _list_of(values: Any) -> list[float]:
     values = whole(values)
     numbers = [number_of(value)[0] for value in (values.tolist() if hasattr(values, "tolist") else values)]
     if not all(number is not None and math.isfinite(number) for number in numbers):
@@ -268,7 +270,7 @@ def _of_bins(counts: Sequence[float], edges: Sequence[float]) -> Part:
         raise ValueError("%d counts need %d edges, not %d" % (len(counts), len(counts) + 1, len(edges)))
     if any(count < 0 or count != int(count) for count in counts):
         raise ValueError("counts must be non-negative integers: call numpy.histogram() without density=True")
-    if any(low > high for low, high in zip(edges, edges[1:])):
+    if any(low > high for low, high in itertools.pairwise(edges)):
         raise ValueError("edges must be in ascending order")
     bins = [(int(count), low, high) for count, low, high in zip(counts, edges, edges[1:]) if count > 0]
     if not bins:

@@ -8,7 +8,8 @@ import io
 import math
 import os
 import re
-from typing import Any, Iterable, List, Sequence, Tuple
+from collections.abc import Iterable, Sequence
+from typing import Any
 
 from .._base.dtensor import whole
 from . import convert as made
@@ -75,7 +76,7 @@ def named(name: str, source: Any, kind: str, usual: str) -> str:
     return name if name.lower().endswith(extension) else name + extension
 
 
-def _extension_of(source: Any, signs: Sequence[Tuple[str, bytes]]) -> str:
+def _extension_of(source: Any, signs: Sequence[tuple[str, bytes]]) -> str:
     """Of a file that says nothing by its first bytes, its own."""
     is_path = isinstance(source, (str, os.PathLike))
     first = _begin_of(source) if is_path else bytes(source[:FIRST_BYTES])
@@ -150,7 +151,7 @@ def _frames_of(rows: Any) -> Any:
     return list(zip(*rows)) if len(rows[0]) > SOUND_CHANNELS_MAX else rows
 
 
-def _as_16_bits(samples: List[float], dtype: str) -> Iterable[float]:
+def _as_16_bits(samples: list[float], dtype: str) -> Iterable[float]:
     """As `scaleOf` in lib/logger/assets/showing.ts."""
     if dtype in ("int16", "int8", "uint8"):
         return samples if dtype == "int16" else ((each - 128 * (dtype == "uint8")) * 256 for each in samples)

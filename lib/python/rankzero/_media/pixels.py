@@ -7,7 +7,8 @@ NumPy is used when the process has imported it. Without it, the same result is c
 
 import math
 import sys
-from typing import Any, List, NamedTuple, Optional, Sequence, Tuple
+from collections.abc import Sequence
+from typing import Any, NamedTuple
 
 from .._base.dtensor import whole
 from .._base.messages import say_once
@@ -31,7 +32,7 @@ class Pixels(NamedTuple):
     """Row by row, with interleaved channels."""
 
 
-def pixels_of(data: Any, layout: str = "auto", value_range: Optional[Range] = None) -> Pixels:
+def pixels_of(data: Any, layout: str = "auto", value_range: Range | None = None) -> Pixels:
     """Raises ValueError if `data` is neither an image nor a batch of images.
 
     `layout` names the axes, as in "CHW" or "NHWC". With "auto", "first" or "last" they are inferred from the
@@ -90,7 +91,7 @@ def _warn_not_finite() -> None:
     say_once("image", "NaN or infinite values", "NaN and -inf are drawn black, and +inf white")
 
 
-def _grid(count: int) -> Tuple[int, int]:
+def _grid(count: int) -> tuple[int, int]:
     """Rows and columns."""
     return -(-count // GRID_COLUMNS), min(count, GRID_COLUMNS)
 
@@ -108,7 +109,7 @@ def _array(numpy: Any, data: Any) -> Any:
     return array.astype("float32") if array.dtype.type.__module__.startswith("ml_dtypes") else array
 
 
-def _of_array(numpy: Any, array: Any, layout: str, value_range: Optional[Range]) -> Pixels:
+def _of_array(numpy: Any, array: Any, layout: str, value_range: Range | None) -> Pixels:
     if array.dtype == object and array.ndim > 1:
         return _of_lists(array.tolist(), layout, value_range)
     if array.dtype.kind not in "buif":
@@ -127,7 +128,7 @@ def _of_array(numpy: Any, array: Any, layout: str, value_range: Optional[Range])
     return Pixels(rows * height, columns * width, channels, grid.tobytes())
 
 
-def _scaled(numpy: Any, array: Any, value_range: Optional[Range]) -> Any:
+def _scaled(numpy: Any, array: Any, value_range: Range | None) -> Any:
     kind = {"b": "bool", "f": "float"}.get(array.dtype.kind, "int")
     kind = "uint16" if array.dtype.name == "uint16" else kind
     values = known = array.astype("float64")
@@ -150,8 +151,8 @@ def _nested(data: Any) -> Any:
     return [_nested(each) for each in data]
 
 
-def _of_lists(data: Any, layout: str, value_range: Optional[Range]) -> Pixels:
-    shape: List[int] = []
+def _of_lists(data: Any, layout: str, value_range: Range | None) -> Pixels:
+    shape: list[int] = []
     values = [data]
     while values and isinstance(values[0], list):
         shape.append(len(values[0]))
@@ -172,7 +173,7 @@ def _of_lists(data: Any, layout: str, value_range: Optional[Range]) -> Pixels:
     return Pixels(rows * height, columns * width, channels, grid)
 
 
-def _scaled_list(values: Sequence[Any], value_range: Optional[Range]) -> bytes:
+def _scaled_list(values: Sequence[Any], value_range: Range | None) -> bytes:
     is_int = all(isinstance(value, int) for value in values)
     kind = "bool" if all(isinstance(value, bool) for value in values) else "int" if is_int else "float"
     known = [value for value in values if math.isfinite(value)]

@@ -7,7 +7,8 @@ filter.
 import struct
 import sys
 import zlib
-from typing import Any, Optional, Sequence
+from collections.abc import Sequence
+from typing import Any
 
 from .pixels import Pixels, pixels_of
 
@@ -15,7 +16,7 @@ COLOUR_TYPES = {1: 0, 3: 2, 4: 6}
 """By channels: grey, RGB, RGBA."""
 
 
-def png_of(data: Any, channels: str = "auto", minmax: Optional[Sequence[float]] = None) -> bytes:
+def png_of(data: Any, channels: str = "auto", minmax: Sequence[float] | None = None) -> bytes:
     """`channels` and `minmax` are the layout and the value range of pixels_of()."""
     pixels = pixels_of(data, channels, minmax)
     lines = _filtered(pixels)

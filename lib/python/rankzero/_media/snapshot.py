@@ -9,8 +9,9 @@ import re
 import shutil
 import stat
 import time
+from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import Any, Callable, Dict, List, Optional, Sequence, Tuple
+from typing import Any
 
 from .._base.limits import ARTIFACT_SKIPPED_MAX, ARTIFACT_TICK_MS, SNAPSHOT_INLINE_BYTES_MAX
 from .._base.process import boot_id
@@ -21,17 +22,17 @@ SHARD = re.compile(r"^__(\d+)_\d+\.distcp$|(?:^|_)zero_pp_rank_(\d+)_mp_rank_\d+
 """File names of torch.distributed.checkpoint and DeepSpeed, as in lib/record/artifact.ts."""
 LOOP = "is a symbolic link loop"
 
-Found = Tuple[str, str, os.stat_result]
+Found = tuple[str, str, os.stat_result]
 """A file's name in the version, its path, and its status."""
-Skipped = List[Tuple[str, str]]
+Skipped = list[tuple[str, str]]
 """Names of entries that cannot be stored, each with the reason."""
 
 
 def take_snapshot(
-    path: str, parent: str, instance: str, rank: int, sharded: Optional[bool], copy: bool,
-    warn: Callable[[str], None], references: Sequence[Dict[str, Any]] = (),
+    path: str, parent: str, instance: str, rank: int, sharded: bool | None, copy: bool,
+    warn: Callable[[str], None], references: Sequence[dict[str, Any]] = (),
     on_fallback: Callable[[], None] = lambda: None,
-) -> Dict[str, Any]:
+) -> dict[str, Any]:
     """Returns the fields for the record. Raises if the files cannot make a version.
 
     Args:
@@ -58,7 +59,7 @@ def take_snapshot(
         # Inode numbers identify files across hosts only on the file system that the hosts are known to share.
         return "store" if facts.st_dev == device else "%s.%d" % (boot, facts.st_dev)
 
-    def inventory_of(files: List[Entry]) -> Dict[str, Any]:
+    def inventory_of(files: list[Entry]) -> dict[str, Any]:
         source = "%s-%d" % (scope_of(root), root.st_ino)
         listed = {"source": source, "isFile": stat.S_ISREG(root.st_mode), "sharded": sharded, "files": files}
         return {**listed, "references": references} if references else listed
@@ -89,14 +90,14 @@ def take_snapshot(
 
 
 def _list_files(
-    path: str, store: str, rank: int, sharded: Optional[bool],
-) -> Tuple[List[Found], bool, Skipped]:
+    path: str, store: str, rank: int, sharded: bool | None,
+) -> tuple[list[Found], bool, Skipped]:
     """The files that this rank contributes, whether the artifact is sharded, and what is left out."""
     files, skipped = _walk(path, store)
     owners = [_owner_of(name) for name, _ in files]
     if sharded is None:
         sharded = any(owner is not None for owner in owners)
-    found: List[Found] = []
+    found: list[Found] = []
     for (name, file), owner in zip(files, owners):
         if sharded and owner not in (None, rank):
             continue
@@ -116,14 +117,14 @@ def _list_files(
     return sorted(found, key=lambda one: one[0].encode("utf-16-be")), sharded, skipped
 
 
-def _walk(path: str, store: str) -> Tuple[List[Tuple[str, str]], Skipped]:
+def _walk(path: str, store: str) -> tuple[list[tuple[str, str]], Skipped]:
     """Names and paths of the regular files. Symbolic links are followed."""
-    files: List[Tuple[str, str]] = []
+    files: list[tuple[str, str]] = []
     skipped: Skipped = []
     store_facts = None
     with suppress(OSError):
         store_facts = os.stat(store)
-    left: List[Tuple[str, str, Tuple[os.stat_result, ...]]] = [(path, "", ())]
+    left: list[tuple[str, str, tuple[os.stat_result, ...]]] = [(path, "", ())]
     while left:
         file, name, above = left.pop()
         reason = None
@@ -149,7 +150,7 @@ def _walk(path: str, store: str) -> Tuple[List[Tuple[str, str]], Skipped]:
     return files, skipped
 
 
-def _owner_of(name: str) -> Optional[int]:
+def _owner_of(name: str) -> int | None:
     match = SHARD.search(os.path.basename(name))
     return None if match is None else int(match.group(1) or match.group(2))
 
@@ -171,7 +172,7 @@ def _why_unreadable(file: str, error: OSError) -> str:
     return "is a broken symbolic link" if os.path.islink(file) else "no longer exists"
 
 
-def _report(path: str, skipped: Skipped, has_files: bool, warn: Callable[[str], None]) -> Dict[str, Any]:
+def _report(path: str, skipped: Skipped, has_files: bool, warn: Callable[[str], None]) -> dict[str, Any]:
     if not skipped:
         return {}
     first = sorted(skipped)[:ARTIFACT_SKIPPED_MAX]
@@ -184,7 +185,7 @@ def _report(path: str, skipped: Skipped, has_files: bool, warn: Callable[[str], 
     return {"skipped": {"count": len(skipped), "entries": dict(first)}}
 
 
-def _make_directory(store: str, directory: str) -> Optional[int]:
+def _make_directory(store: str, directory: str) -> int | None:
     """Returns its device, or None if it cannot be made; the first write into it then reports the cause."""
     try:
         # Whoever shares the store can finish or clean up a snapshot.
@@ -204,7 +205,7 @@ def _make_directory(store: str, directory: str) -> Optional[int]:
         return None
 
 
-def _wait_for_next_timestamp(found: Sequence[Found], directory: str, device: Optional[int]) -> None:
+def _wait_for_next_timestamp(found: Sequence[Found], directory: str, device: int | None) -> None:
     """Waits until the tick of the newest file is over: a second on Lustre, otherwise a few ms at most.
 
     File times advance in ticks, so a write in the same tick as the previous one would not change the stamp.
@@ -222,7 +223,7 @@ def _wait_for_next_timestamp(found: Sequence[Found], directory: str, device: Opt
         os.utime(directory)
 
 
-def _write_inventory(directory: str, inventory: Dict[str, Any]) -> None:
+def _write_inventory(directory: str, inventory: dict[str, Any]) -> None:
     path = os.path.join(directory, "files.json")
     create_file(path + ".tmp")
     with open(path + ".tmp", "wb") as file:
@@ -230,7 +231,7 @@ def _write_inventory(directory: str, inventory: Dict[str, Any]) -> None:
     os.rename(path + ".tmp", path)
 
 
-def _save_inventory(directory: str, snapshot: str, inventory: Dict[str, Any]) -> Dict[str, Any]:
+def _save_inventory(directory: str, snapshot: str, inventory: dict[str, Any]) -> dict[str, Any]:
     """If the disk is too full even for the inventory, the record carries it."""
     try:
         _write_inventory(directory, inventory)

@@ -7,8 +7,9 @@ import fcntl
 import os
 import re
 import time
+from collections.abc import Sequence
 from contextlib import suppress
-from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Set, Tuple
+from typing import Any, NamedTuple
 
 from .._base.limits import (
     ASSET_CHUNK_BYTES,
@@ -22,7 +23,7 @@ from .._base.process import write_whole
 FICLONE = 0x40049409
 """The ioctl that makes a reflink. The fcntl module has the name only from Python 3.12."""
 
-Entry = Dict[str, Any]
+Entry = dict[str, Any]
 """A file of the inventory: InventoryFile in lib/record/artifact.ts."""
 
 
@@ -48,7 +49,7 @@ def create_file(path: str) -> None:
             os.chmod(path, mode & (0o600 | readers | readers >> 1))
 
 
-def copy_files(sources: Sequence[Source], directory: str, sharded: bool) -> List[Entry]:
+def copy_files(sources: Sequence[Source], directory: str, sharded: bool) -> list[Entry]:
     """Copies the n-th source to `<directory>/<n>`, and returns the entries for the inventory.
 
     Raises:
@@ -56,7 +57,7 @@ def copy_files(sources: Sequence[Source], directory: str, sharded: bool) -> List
         ValueError: A file of an unsharded artifact is being written.
     """
     copier = _Copier(sources, os.path.dirname(directory))
-    entries: Dict[int, Entry] = {}
+    entries: dict[int, Entry] = {}
     left = list(range(len(sources)))
     while left:
         for index in left:
@@ -78,15 +79,15 @@ class _Copier:
         self._sources = sources
         self._snapshots = snapshots
         self._reserve = min(SNAPSHOT_RESERVE_BYTES, sum(source.facts.st_size for source in sources))
-        self._without_reflink: Set[int] = set()
+        self._without_reflink: set[int] = set()
         self._has_sendfile = True
-        self._progress: Dict[str, Tuple[int, float]] = {}
+        self._progress: dict[str, tuple[int, float]] = {}
         """Of each copy that another rank is making: its size, and when that last changed."""
         self._is_checked = False
         self._unchecked = 0
         """Bytes written since free space was checked."""
 
-    def take(self, source: Source, target: str) -> Optional[Entry]:
+    def take(self, source: Source, target: str) -> Entry | None:
         """None: another rank is copying the file."""
         shared = self._shared(source)
         reused = self._reuse(shared, target)
@@ -107,7 +108,7 @@ class _Copier:
     def _shared(self, source: Source) -> str:
         return os.path.join(self._snapshots, "%s-%s" % (source.entry["scope"], source.entry["stamp"]))
 
-    def _reuse(self, shared: str, target: str) -> Optional[Entry]:
+    def _reuse(self, shared: str, target: str) -> Entry | None:
         with suppress(OSError):
             os.link(shared + ".copy", target)
             return {}

@@ -10,9 +10,10 @@ import math
 import os
 import re
 import sys
+from collections.abc import Iterable, Sequence
 from decimal import Decimal
 from itertools import islice
-from typing import Any, Iterable, List, Optional, Sequence, Tuple
+from typing import Any
 
 from .._base.dtensor import whole
 from .._base.fields import fields_of
@@ -26,7 +27,7 @@ DECIMAL = re.compile(r"[-+]?\d+(,\d+)?(e[-+]?\d+)?|nan|", re.I | re.A)
 SAMPLED_ROWS = 20
 DELIMITERS = {".csv": ",", ".tsv": "\t"}
 
-Table = Tuple[Optional[Sequence[Any]], Iterable[Sequence[Any]]]
+Table = tuple[Sequence[Any] | None, Iterable[Sequence[Any]]]
 """The header, if there is one, and the rows."""
 
 
@@ -35,7 +36,7 @@ class _Literal(str):
 
 
 def table_of(
-    data: Any, columns: Optional[Sequence[Any]] = None, delimiter: str = ",", index: bool = True
+    data: Any, columns: Sequence[Any] | None = None, delimiter: str = ",", index: bool = True
 ) -> bytes:
     """Raises ValueError if `data` is not a table. `index`: whether to keep the row labels of pandas."""
     header, rows = _parse(whole(data), None if columns is None else list(columns), index)
@@ -47,7 +48,7 @@ def table_of(
         return text.encode("utf-16", "surrogatepass").decode("utf-16", "replace").encode("utf-8")
 
 
-def _parse(data: Any, columns: Optional[List[Any]], index: bool) -> Table:
+def _parse(data: Any, columns: list[Any] | None, index: bool) -> Table:
     if isinstance(data, (str, os.PathLike)):
         return columns, _read_file(os.path.expanduser(os.fsdecode(data)))
     if isinstance(data, (bytes, bytearray)) or hasattr(type(data), "read"):
@@ -73,14 +74,14 @@ def _is_sequence(value: Any) -> bool:
     return hasattr(value, "__iter__") and not is_scalar and not hasattr(value, "keys")
 
 
-def _items(values: Any) -> List[Any]:
+def _items(values: Any) -> list[Any]:
     if hasattr(values, "detach"):
         return list(whole(values).tolist())
     # list() of a structured array's row gives its fields.
     return list(values) if _is_sequence(values) or type(values).__name__ in ("void", "record") else [values]
 
 
-def _of_rows(rows: List[Any], columns: Optional[Sequence[Any]]) -> Table:
+def _of_rows(rows: list[Any], columns: Sequence[Any] | None) -> Table:
     # With `columns`, a named tuple is a row like any other tuple.
     records = [None if columns is not None and isinstance(row, tuple) else _record(row) for row in rows]
     if columns is None and any(record is not None for record in records):
@@ -97,7 +98,7 @@ def _record(row: Any) -> Any:
     return None if type(row) in (list, tuple) else fields_of(row)
 
 
-def _of_columns(data: Any, columns: Optional[Sequence[Any]], index: bool) -> Table:
+def _of_columns(data: Any, columns: Sequence[Any] | None, index: bool) -> Table:
     """A dict of columns, or else one row."""
     if any(hasattr(column, "iloc") for column in data.values()):
         return _of_pandas(sys.modules["pandas"].DataFrame(data, columns=columns), index)
@@ -129,7 +130,7 @@ def _of_pandas(frame: Any, index: bool) -> Table:
     return header, zip(*map(_pandas_cells, columns))
 
 
-def _pandas_cells(column: Any) -> List[Any]:
+def _pandas_cells(column: Any) -> list[Any]:
     kind = column.dtype.kind
     if column.dtype == object:
         return list(column)
@@ -139,7 +140,7 @@ def _pandas_cells(column: Any) -> List[Any]:
     return [None if is_missing else value for value, is_missing in zip(values, column.isna())]
 
 
-def _polars_cells(column: Any) -> List[Any]:
+def _polars_cells(column: Any) -> list[Any]:
     # As text, Float32 has its shortest digits and Datetime its nanoseconds.
     if str(column.dtype).startswith("Float"):
         return [None if text is None else _frame_float(float(text)) for text in column.cast(str)]
@@ -152,7 +153,7 @@ def _frame_float(value: Any) -> Any:
     return _Literal(repr(value)) if isinstance(value, float) and not math.isnan(value) else value
 
 
-def _read_file(path: str) -> Iterable[List[str]]:
+def _read_file(path: str) -> Iterable[list[str]]:
     delimiter = DELIMITERS.get(os.path.splitext(path)[1].lower())
     if delimiter is not None and not os.path.exists(path):
         raise ValueError("%.200r does not exist" % path)
@@ -162,7 +163,7 @@ def _read_file(path: str) -> Iterable[List[str]]:
         return _read_text(_decode(file.read()), delimiter)
 
 
-def _read_text(text: str, usual: str) -> Iterable[List[str]]:
+def _read_text(text: str, usual: str) -> Iterable[list[str]]:
     hint = re.match(r"sep=([,;\t])\r?\n", text)
     delimiter = hint[1] if hint else _delimiter_of(text) if usual == "," else usual
     rows = _read_csv(text[hint.end() :] if hint else text, delimiter)
@@ -182,7 +183,7 @@ def _delimiter_of(text: str) -> str:
     return next((one for one, is_even in candidates if is_even), candidates[-1][0] if candidates else ",")
 
 
-def _with_decimal_points(rows: List[List[str]]) -> List[List[str]]:
+def _with_decimal_points(rows: list[list[str]]) -> list[list[str]]:
     """Semicolons go with decimal commas. A column of other text keeps its commas."""
     texts = {at for row in rows[1:] for at, cell in enumerate(row) if not DECIMAL.fullmatch(cell)}
     for row in rows:
@@ -203,10 +204,10 @@ def _decode(content: bytes) -> str:
     raise ValueError("the file is neither UTF-8 nor UTF-16 with a byte order mark: save it as UTF-8")
 
 
-def _read_csv(text: str, delimiter: str) -> Iterable[List[str]]:
+def _read_csv(text: str, delimiter: str) -> Iterable[list[str]]:
     """The csv module limits the size of a cell, by a setting that belongs to the script."""
     pattern = re.compile(r'(?:"([^"]*(?:""[^"]*)*)"|(?!")([^%s\r\n]*))(%s|\r\n?|\n|\Z)' % ((delimiter,) * 2))
-    row: List[str] = []
+    row: list[str] = []
     at = 0
     while at < len(text) or row:
         match = pattern.match(text, at)
@@ -260,7 +261,7 @@ def _is_nested(value: Any) -> bool:
     return isinstance(value, (list, tuple, set, frozenset)) or is_array or fields_of(value) is not None
 
 
-def _json(value: Any, parents: Tuple[int, ...]) -> str:
+def _json(value: Any, parents: tuple[int, ...]) -> str:
     """Unlike plain(), this keeps big integers as numbers and cuts nothing off."""
     value = _scalar(value)
     if value is None:

@@ -4,7 +4,8 @@ A port of lib/rank/claim.ts, which explains the fields.
 """
 
 import re
-from typing import Any, Dict, List, Mapping, NamedTuple, Optional, Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any, NamedTuple
 
 from .._base.digest import digest_of
 from .._base.process import Facts, ProcessFact
@@ -19,9 +20,9 @@ class RunClaim(NamedTuple):
     id: str
     master: str
     launcher: str
-    node: Optional[int]
+    node: int | None
     nodes: int
-    restarts: Optional[int]
+    restarts: int | None
     worker: str
     claim: str
     home: str
@@ -33,7 +34,7 @@ class RunClaim(NamedTuple):
     plain: bool
     pinned: bool
     spawner: int
-    command: List[str]
+    command: list[str]
     named: str
     labels: str
     config: str
@@ -44,13 +45,13 @@ class RunClaim(NamedTuple):
     root: str = ""
 
 
-def command_digests(words: Sequence[str]) -> List[str]:
+def command_digests(words: Sequence[str]) -> list[str]:
     """A digest of each word, because arguments may hold secrets."""
     rest = ["\0".join(words[COMMAND_WORDS_MAX:])] if len(words) > COMMAND_WORDS_MAX else []
     return [digest_of(word)[:8] for word in (*words[:COMMAND_WORDS_MAX], *rest)]
 
 
-def start_of(env: Env, facts: Facts, identity: Identity, is_supervised: bool) -> Dict[str, Any]:
+def start_of(env: Env, facts: Facts, identity: Identity, is_supervised: bool) -> dict[str, Any]:
     """The fields of a claim that say who started the process."""
     is_elastic = identity.launcher == "torchelastic"
     is_launched = all(other.source != identity.launcher for other in identity.conflicts)

@@ -2,14 +2,14 @@
 
 import sys
 from contextlib import suppress
-from typing import Any, List
+from typing import Any
 
 from .._base.process import proc_file
 
 RAY = "ray"
 
 
-def command_words(world_size: int) -> List[str]:
+def command_words(world_size: int) -> list[str]:
     """The script and its arguments; empty if the code came from standard input."""
     words = [str(word) for word in getattr(sys, "argv", ())]
     # The arguments of a Ray worker change with each start, but its training keeps its name.
@@ -23,7 +23,7 @@ def command_words(world_size: int) -> List[str]:
     return [] if words[:1] in ([""], ["-"]) else words
 
 
-def _ray_trial(context: Any) -> List[str]:
+def _ray_trial(context: Any) -> list[str]:
     """Only before Ray Train 2 do the trials of a search share an experiment name."""
     with suppress(Exception):
         return [str(context.get_trial_id())]

@@ -2,9 +2,10 @@
 
 import json
 import time
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from itertools import takewhile
-from typing import Any, Mapping, Sequence
+from typing import Any
 
 from .._base.bounded_io import ask
 from .._base.find_command import cli_of

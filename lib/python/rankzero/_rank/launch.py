@@ -1,6 +1,7 @@
 """A launch: the ranks of one program on this node. Pure. A port of lib/rank/launch.ts, which explains it."""
 
-from typing import NamedTuple, Optional, Sequence
+from collections.abc import Sequence
+from typing import NamedTuple, Optional
 
 from .claim import RunClaim
 
@@ -9,7 +10,7 @@ class StartedRun(NamedTuple):
     base: str
     nth: int
     named: str
-    exit: Optional[int]
+    exit: int | None
     meeting: str = ""
     failed: bool = False
 
@@ -17,11 +18,11 @@ class StartedRun(NamedTuple):
 class Member:
     def __init__(self, claim: RunClaim) -> None:
         self.claim = claim
-        self.run: Optional[StartedRun] = None
+        self.run: StartedRun | None = None
         self.has_exited = False
 
     @property
-    def exit(self) -> Optional[int]:
+    def exit(self) -> int | None:
         return None if self.run is None else self.run.exit
 
     @property
@@ -45,7 +46,7 @@ class Launch:
     def is_live(self) -> bool:
         return not all(one.has_exited for one in self.members)
 
-    def member_of_rank(self, rank: int) -> Optional[Member]:
+    def member_of_rank(self, rank: int) -> Member | None:
         return next((one for one in self.members if one.claim.rank == rank), None)
 
     def peer_of(self, mine: RunClaim) -> Member:
@@ -68,7 +69,7 @@ def repeats(earlier: RunClaim, mine: RunClaim) -> bool:
     return is_same_script and all(word in words for word in earlier.command)
 
 
-def find_launch(launches: Sequence[Launch], mine: RunClaim) -> Optional[Launch]:
+def find_launch(launches: Sequence[Launch], mine: RunClaim) -> Launch | None:
     """The launch that a rank belongs to, or None if it begins the next one."""
     started = [] if mine.world == 1 else [one for one in launches if one.has_same_start(mine)]
     vacant = [one for one in started if one.member_of_rank(mine.rank) is None and _awaits(one, mine)]
@@ -77,7 +78,7 @@ def find_launch(launches: Sequence[Launch], mine: RunClaim) -> Optional[Launch]:
     return next((one for one in started if _is_duplicate(one.member_of_rank(mine.rank), mine)), None)
 
 
-def find_retried(launches: Sequence[Launch], mine: RunClaim) -> Optional[Launch]:
+def find_retried(launches: Sequence[Launch], mine: RunClaim) -> Launch | None:
     for launch in reversed(launches):
         member = launch.member_of_rank(mine.rank)
         if member is not None and launch.has_same_start(mine):
@@ -109,7 +110,7 @@ def _awaits(launch: Launch, mine: RunClaim) -> bool:
     return replaced is None or _is_retry(replaced, mine) or launch.similarity(mine) > 0
 
 
-def _is_duplicate(member: Optional[Member], mine: RunClaim) -> bool:
+def _is_duplicate(member: Member | None, mine: RunClaim) -> bool:
     if member is None or member.has_exited:
         return False
     return member.exit is None and _describe_same_run(member.claim, mine)

@@ -3,7 +3,8 @@
 import math
 import operator
 import re
-from typing import Any, Dict, List, Mapping, Optional, Sequence, Tuple
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from .._base.limits import MESH_DIMENSIONS_MAX, MESH_NAME_MAX
 from ..errors import RankzeroError
@@ -11,7 +12,7 @@ from ..errors import RankzeroError
 _EXAMPLE = 'Pass a DeviceMesh, or the size of each dimension, outermost first: mesh={"dp": 4, "tp": 2}.'
 
 
-def parse_mesh(given: Any, rank: int, world_size: Optional[int]) -> Dict[str, Any]:
+def parse_mesh(given: Any, rank: int, world_size: int | None) -> dict[str, Any]:
     """Returns the origin's fields for a dict or a torch DeviceMesh. `world_size` is None for a pool.
 
     Raises:
@@ -39,7 +40,7 @@ def parse_mesh(given: Any, rank: int, world_size: Optional[int]) -> Dict[str, An
     return {"mesh": dimensions, **({} if position == rank else {"meshIndex": position})}
 
 
-def _device_mesh_dimensions(mesh: Any) -> List[Tuple[Any, Any]]:
+def _device_mesh_dimensions(mesh: Any) -> list[tuple[Any, Any]]:
     names = mesh.mesh_dim_names
     if not names or len(set(names)) != len(names):
         raise _usage(
@@ -49,7 +50,7 @@ def _device_mesh_dimensions(mesh: Any) -> List[Tuple[Any, Any]]:
     return list(zip(names, mesh.shape))
 
 
-def _position_in(mesh: Any, dimensions: Sequence[Tuple[str, int]]) -> int:
+def _position_in(mesh: Any, dimensions: Sequence[tuple[str, int]]) -> int:
     coordinates = mesh.get_coordinate()
     if coordinates is None:
         raise _usage("is a DeviceMesh that does not contain this process", "Pass this process's own mesh.")
@@ -79,14 +80,14 @@ def _usage(problem: str, remedy: str) -> RankzeroError:
     return RankzeroError("USAGE", "init(mesh=) " + problem, remedy)
 
 
-def over_of(given: Any) -> Optional[List[str]]:
+def over_of(given: Any) -> list[str] | None:
     """The `over` argument as a list without duplicates. None if it is not one or more strings."""
     names = list(given) if isinstance(given, (list, tuple, set, frozenset)) else [given]
     is_valid = names and all(isinstance(name, str) for name in names)
     return list(dict.fromkeys(names)) if is_valid else None
 
 
-def unknown_dimension(metric: str, over: Sequence[str], known: Optional[Sequence[str]]) -> Optional[str]:
+def unknown_dimension(metric: str, over: Sequence[str], known: Sequence[str] | None) -> str | None:
     """The warning for a definition that names a dimension that the mesh lacks, or None."""
     for name in over:
         if known is not None and name not in known:

@@ -5,7 +5,8 @@ A port of lib/rank/peers.ts and lib/logger/selection/peers.ts, which explain it.
 
 import re
 import time
-from typing import Any, Callable, Dict, Mapping, Optional
+from collections.abc import Callable, Mapping
+from typing import Any
 
 from .._base.digest import digest_of
 from .._base.limits import HEAD_WAIT_MS, JOB_LOG_POLL_MS
@@ -36,7 +37,7 @@ def peer_meeting(job: str) -> str:
 
 def node_claim_of(
     env: Mapping[str, str], facts: Facts, identity: Identity, is_own_host: Callable[[str], bool]
-) -> Optional[Dict[str, Any]]:
+) -> dict[str, Any] | None:
     rank, world, local = identity.rank, identity.world_size, identity.local_world_size
     if env.get("RANKZERO_UNDECLARED") != (env.get("SLURM_STEP_ID") or "none") or world <= (local or 1):
         return None
@@ -73,7 +74,7 @@ def node_claim_of(
     }
 
 
-def with_head(env: Mapping[str, str], facts: Facts, identity: Identity, waits: str) -> Dict[str, str]:
+def with_head(env: Mapping[str, str], facts: Facts, identity: Identity, waits: str) -> dict[str, str]:
     """Reports the launch to the supervisor. On a peer, returns `env` with the head's run in place of its own.
 
     `waits` says when to wait for the head: `never`, `always`, or `later` for any but the rank's first run.
@@ -101,10 +102,10 @@ def with_head(env: Mapping[str, str], facts: Facts, identity: Identity, waits: s
     return {**own, "RANKZERO_RUN": run or "", PEER_OF: digest_of("run", run, str(facts.uid)) if run else job}
 
 
-def _head_run(path: str, scope: str, waits: bool, own: str) -> Optional[str]:
+def _head_run(path: str, scope: str, waits: bool, own: str) -> str | None:
     while True:
         lines = read_job_log(path, scope)
-        joined: Optional[str] = next((one["run"] for one in lines if "run" in one), None)
+        joined: str | None = next((one["run"] for one in lines if "run" in one), None)
         if joined or not lines or any(one["isHead"] for one in lines):
             return joined or own
         if not waits or abs(time.time() * 1000 - lines[0]["at"]) >= HEAD_WAIT_MS:

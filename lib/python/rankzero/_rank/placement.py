@@ -3,7 +3,8 @@
 A port of lib/rank/placement.ts, which explains it.
 """
 
-from typing import Any, Dict, Iterable, List, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, NamedTuple
 
 from .claim import RunClaim
 from .continuing import History
@@ -25,7 +26,7 @@ class Placement(NamedTuple):
     earlier: str = ""
 
 
-def place(events: Sequence[Mapping[str, Any]]) -> Dict[str, Placement]:
+def place(events: Sequence[Mapping[str, Any]]) -> dict[str, Placement]:
     """The placement of each claim."""
     job = _Job({one["decided"]: one["decision"] for one in reversed(events) if "decided" in one})
     placements = {}
@@ -50,20 +51,20 @@ def place(events: Sequence[Mapping[str, Any]]) -> Dict[str, Placement]:
 
 class _Group:
     def __init__(self) -> None:
-        self.launches: List[Launch] = []
-        self.by_base: Dict[str, List[Launch]] = {}
+        self.launches: list[Launch] = []
+        self.by_base: dict[str, list[Launch]] = {}
         self.newest = ""
 
 
 class _Job:
-    def __init__(self, decisions: Mapping[str, Optional[Mapping[str, Any]]]) -> None:
+    def __init__(self, decisions: Mapping[str, Mapping[str, Any] | None]) -> None:
         self._decisions = decisions
-        self.trained: Set[str] = set()
-        self._opening: Dict[str, RunClaim] = {}
-        self._live: Dict[str, Member] = {}
-        self._groups: Dict[Tuple[str, str, str], _Group] = {}
-        self._newest: Dict[str, int] = {}
-        self._counts: Dict[str, int] = {}
+        self.trained: set[str] = set()
+        self._opening: dict[str, RunClaim] = {}
+        self._live: dict[str, Member] = {}
+        self._groups: dict[tuple[str, str, str], _Group] = {}
+        self._newest: dict[str, int] = {}
+        self._counts: dict[str, int] = {}
         self._labels = ""
 
     def update(self, claim: str, run: StartedRun) -> None:
@@ -113,7 +114,7 @@ class _Job:
             del of_run[1]
         return _placement_in(group, launch, verdict, claim)
 
-    def _choose(self, launches: Sequence[Launch], home: str, claim: RunClaim) -> Tuple[str, str]:
+    def _choose(self, launches: Sequence[Launch], home: str, claim: RunClaim) -> tuple[str, str]:
         group, decided = self._group_of(claim), self._decisions.get(claim.claim)
         if decided:
             if decided["base"] != home and decided["base"] not in group.by_base:
@@ -165,7 +166,7 @@ def _resumed_meeting(group: _Group, own: Launch, mine: RunClaim) -> str:
     if mine.role or mine.resumes not in ("key", "first"):
         return ""
     launches = [*group.by_base.get(mine.home, ()), *group.launches[-LAUNCHES_COMPARED:]]
-    runs: List[StartedRun] = [
+    runs: list[StartedRun] = [
         one.run for launch in launches if launch is not own for one in launch.members if one.run
     ]
     for run in reversed(runs):
@@ -179,7 +180,7 @@ def _has_counted(launch: Launch) -> bool:
     return any(one.run is not None or not one.has_exited for one in launch.members)
 
 
-def _run_of_key(launches: Sequence[Launch], mine: RunClaim) -> Optional[StartedRun]:
+def _run_of_key(launches: Sequence[Launch], mine: RunClaim) -> StartedRun | None:
     key = part_of(mine.named, "key")
     runs = (
         one.run or StartedRun(launch.base, 0, one.claim.named, None)

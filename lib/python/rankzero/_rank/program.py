@@ -1,7 +1,8 @@
 """A launch's command and config without resume options. Pure. A port of lib/rank/program.ts."""
 
 import re
-from typing import Any, Dict, List, Sequence
+from collections.abc import Sequence
+from typing import Any
 
 from .._base.digest import digest_of
 from .job import plain_config_digest
@@ -9,9 +10,9 @@ from .job import plain_config_digest
 UNSET = ("", "0", "false", "no", "none", "null", "never")
 
 
-def describe_program(words: Sequence[str], config: Any) -> Dict[str, Any]:
+def describe_program(words: Sequence[str], config: Any) -> dict[str, Any]:
     """`words`: the script, or options and inline code, and then its arguments. `config`: plain JSON."""
-    values: List[Any] = []
+    values: list[Any] = []
     script_end = next((at + 1 for at, word in enumerate(words) if not word.startswith("-")), 0)
     return {
         "script": digest_of(*words[:script_end])[:8],
@@ -34,7 +35,7 @@ def _is_set(value: Any) -> bool:
     return bool(value) and str(value).lower() not in UNSET
 
 
-def _strip_config(config: Any, values: List[Any]) -> Any:
+def _strip_config(config: Any, values: list[Any]) -> Any:
     if not isinstance(config, dict):
         return config
     kept = {}
@@ -46,7 +47,7 @@ def _strip_config(config: Any, values: List[Any]) -> Any:
     return kept
 
 
-def _strip_command(words: Sequence[str], values: List[Any]) -> List[List[str]]:
+def _strip_command(words: Sequence[str], values: list[Any]) -> list[list[str]]:
     without_values, with_values = [], []
     awaits_value = False
     for word in words:

@@ -1,7 +1,7 @@
 """The role of a process, and whether it belongs to a pool. Pure. A port of lib/rank/role.ts."""
 
 import re
-from typing import Any, Optional
+from typing import Any
 
 from .._base.limits import ROLE_CHARS_MAX
 from ..errors import RankzeroError
@@ -26,7 +26,7 @@ def is_pool(given: Explicit) -> bool:
     return True
 
 
-def role_of(given: Any, env: Env, owner: Optional[Owner]) -> str:
+def role_of(given: Any, env: Env, owner: Owner | None) -> str:
     """The argument, else RANKZERO_ROLE, else the parent's role. Raises RankzeroError for an invalid name."""
     place, role = "init(role=)", given
     if given is None:

@@ -1,6 +1,6 @@
 """Whether a new launch continues the job's first or newest run. Pure. A port of lib/rank/verdict.ts."""
 
-from typing import List, Optional, Sequence
+from collections.abc import Sequence
 
 from .claim import RunClaim
 from .continuing import History, compare, is_declared, is_retry, repeats_failure
@@ -13,7 +13,7 @@ def is_retriable(claim: RunClaim) -> bool:
     return claim.kind != "side" and claim.nodes == 1 and (claim.spawner == 0 or claim.world > 1)
 
 
-def judge_later(history: History, mine: RunClaim) -> Optional[str]:
+def judge_later(history: History, mine: RunClaim) -> str | None:
     before = history.before
     if not (before and before[-1].has_failed and is_retriable(mine)) or _has_several_runs(before):
         return None
@@ -73,7 +73,7 @@ def _judge_after(last: Launch, history: History, mine: RunClaim) -> str:
     return "failed" if verdict not in STAYING and repeats_failure(history, mine) else verdict
 
 
-def _find_restarted(launches: Sequence[Launch], mine: RunClaim) -> List[Launch]:
+def _find_restarted(launches: Sequence[Launch], mine: RunClaim) -> list[Launch]:
     if mine.restarts is None:
         return []
     own = [

@@ -3,9 +3,11 @@
 In: the parts of the column, one per frame (frames.py). Invariants: its numbers are one piece of memory,
 whatever the number of frames; a text has one code in all of it, though each frame counts its own from 0.
 """
+import builtins
 import json
 from array import array
-from typing import Any, Dict, List, NamedTuple, Optional, Sequence
+from collections.abc import Sequence
+from typing import Any, NamedTuple
 
 
 class Sent(NamedTuple):
@@ -14,7 +16,7 @@ class Sent(NamedTuple):
     data: memoryview
     values: Sequence[str] = ()
     """Of type `dict`: what the codes stand for; -1 is null."""
-    nulls: Optional[memoryview] = None
+    nulls: memoryview | None = None
     """A byte per row, 1: null."""
 
 
@@ -30,13 +32,13 @@ class Column:
         """Whether list() has integers that `numbers` may round."""
         self.is_nan_null = type == "f64" and name != "value"
         """What is logged may be NaN; weights and statistics are so only where there is none."""
-        self.values: List[str] = []
-        self.nulls: Optional[bytearray] = None
+        self.values: list[str] = []
+        self.nulls: bytearray | None = None
         """A byte per row, 1: null; None: there are none."""
         self._data = bytearray()
-        self._texts: List[Optional[str]] = []
-        self._codes: Dict[str, int] = {}
-        self._list: Optional[List[Any]] = None
+        self._texts: list[str | None] = []
+        self._codes: dict[str, int] = {}
+        self._list: list[Any] | None = None
 
     def add(self, sent: Sent, before: int, rows: int) -> None:
         """`before`: rows that it has; `rows`: those that are added."""
@@ -63,13 +65,13 @@ class Column:
         memory = memoryview(self._data).toreadonly()
         return memory.cast("d") if self.type == "f64" else memory.cast("i")
 
-    def list(self) -> List[Any]:
+    def list(self) -> list[Any]:
         """One value per row; made once."""
         if self._list is None:
             self._list = self.part(0, None)
         return self._list
 
-    def part(self, begin: int, end: Optional[int]) -> List[Any]:
+    def part(self, begin: int, end: int | None) -> builtins.list[Any]:
         if self.type == "utf8":
             return self._texts[begin:end]
         numbers = self.numbers[begin:end]
@@ -77,7 +79,7 @@ class Column:
             return list(map([*self.values, None].__getitem__, numbers))
         if self.is_whole:
             return list(map(int, numbers))
-        found: List[Any] = list(map(bool, numbers)) if self.is_bool else numbers.tolist()
+        found: list[Any] = list(map(bool, numbers)) if self.is_bool else numbers.tolist()
         if self.nulls is not None:
             return [None if null else value for value, null in zip(found, self.nulls[begin:end])]
         # Only NaN differs from itself, and any of them makes the sum so.

@@ -1,5 +1,5 @@
 """Histograms and confusion matrices of a run, merged over its ranks, as RunReader gives them."""
-from typing import List, NamedTuple, Optional
+from typing import NamedTuple
 
 
 class Histogram(NamedTuple):
@@ -21,13 +21,13 @@ class Histogram(NamedTuple):
 
     name: str
     step: int
-    ranks: List[int]
-    counts: List[int]
-    edges: List[float]
+    ranks: list[int]
+    counts: list[int]
+    edges: list[float]
     nan: int
     inf: int
-    min: Optional[float]
-    max: Optional[float]
+    min: float | None
+    max: float | None
     sum: float
     squares: float
 
@@ -45,12 +45,12 @@ class Confusion(NamedTuple):
 
     name: str
     step: int
-    ranks: List[int]
-    labels: List[str]
-    cells: List[int]
+    ranks: list[int]
+    labels: list[str]
+    cells: list[int]
 
     @property
-    def matrix(self) -> List[List[int]]:
+    def matrix(self) -> list[list[int]]:
         """The dense matrix, with one row per true class and one column per predicted class."""
         rows = [[0] * len(self.labels) for _ in self.labels]
         for actual, predicted, count in zip(*(self.cells[at::3] for at in range(3))):

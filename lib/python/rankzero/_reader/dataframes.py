@@ -1,13 +1,13 @@
 """Tables as data frames of pandas or polars, which are imported only here, and only when asked for."""
 import sys
 from importlib import import_module
-from typing import Any, List
+from typing import Any
 
 from ..errors import RankzeroError
 from .columns import Column
 
 
-def to_pandas(columns: List[Column]) -> Any:
+def to_pandas(columns: list[Column]) -> Any:
     pandas = library("pandas")
     numpy = import_module("numpy")
 
@@ -28,7 +28,7 @@ def to_pandas(columns: List[Column]) -> Any:
     return pandas.DataFrame({column.name: content(column) for column in columns})
 
 
-def to_polars(columns: List[Column]) -> Any:
+def to_polars(columns: list[Column]) -> Any:
     polars = library("polars")
     try:
         numpy = import_module("numpy")

@@ -1,6 +1,7 @@
 """How runs show themselves: one line in a debugger or a log, a small table in a notebook."""
+from collections.abc import Iterable, Mapping, Sequence
 from html import escape
-from typing import Any, Iterable, Mapping, Sequence, Tuple
+from typing import Any
 
 METRICS_SHOWN = 10
 
@@ -10,14 +11,14 @@ def number_text(value: Any) -> str:
     return "%.6g" % value if isinstance(value, float) else "–" if value is None else str(value)
 
 
-def last_values(values: Iterable[Tuple[str, Any]]) -> Sequence[Tuple[str, str]]:
+def last_values(values: Iterable[tuple[str, Any]]) -> Sequence[tuple[str, str]]:
     """As rows of a table: the first few metrics, and how many there are besides."""
     rows = [(name, number_text(value)) for name, value in values]
     more = len(rows) - METRICS_SHOWN
     return [*rows[:METRICS_SHOWN], ("…", "%d more" % more)] if more > 0 else rows
 
 
-def facts_html(facts: Iterable[Tuple[str, Any]]) -> str:
+def facts_html(facts: Iterable[tuple[str, Any]]) -> str:
     """A table of two columns. All texts are those of users: none of it is markup."""
     rows = ("<tr><th style='text-align:left'>%s</th><td style='text-align:left'>%s</td></tr>"
             % (escape(name), escape(str(value))) for name, value in facts)

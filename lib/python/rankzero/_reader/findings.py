@@ -1,6 +1,6 @@
 """The types of `RunReader.findings`, as in lib/record/diagnosis.ts."""
 
-from typing import Any, Dict, List, Literal, Optional, TypedDict
+from typing import Any, Literal, TypedDict
 
 
 class StackFrame(TypedDict):
@@ -10,8 +10,8 @@ class StackFrame(TypedDict):
 
 
 class _RequiredStack(TypedDict):
-    ranks: List[int]
-    frames: List[StackFrame]
+    ranks: list[int]
+    frames: list[StackFrame]
 
 
 class Stack(_RequiredStack, total=False):
@@ -28,8 +28,8 @@ class _RequiredFinding(TypedDict):
         "straggler", "hang", "nonfinite", "crash", "drift", "duplicate_data", "memory_leak", "alert"
     ]
     level: Literal["info", "warning", "error"]
-    ranks: List[int]
-    step: Optional[int]
+    ranks: list[int]
+    step: int | None
     message: str
     at: float
 
@@ -45,10 +45,10 @@ class Finding(_RequiredFinding, total=False):
     lostMs: float
     share: float
     ratio: float
-    stacks: List[Stack]
+    stacks: list[Stack]
     since: float
     aborted: bool
     abortedAt: float
     traceback: str
-    failure: Dict[str, Any]
+    failure: dict[str, Any]
     title: str

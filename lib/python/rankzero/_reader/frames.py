@@ -8,9 +8,10 @@ import os
 import re
 import sys
 import warnings
+from collections.abc import Generator, Iterator
 from contextlib import suppress
 from itertools import chain
-from typing import Any, Dict, Generator, Iterator, List, NamedTuple, Tuple
+from typing import Any, NamedTuple
 
 from .._base.find_command import cli_of
 from .._base.texts import encodable
@@ -32,23 +33,23 @@ USER = 5
 class Frame(NamedTuple):
     """See lib/cli/export/frames.ts."""
 
-    header: Dict[str, Any]
-    columns: List[Sent]
+    header: dict[str, Any]
+    columns: list[Sent]
 
 
-def ask_json(arguments: List[str]) -> Any:
+def ask_json(arguments: list[str]) -> Any:
     """Raises RankzeroError as ask_table() does."""
     first, *_ = _ask(arguments)
     return first.header["json"]
 
 
-def ask_each(arguments: List[str]) -> List[Any]:
+def ask_each(arguments: list[str]) -> list[Any]:
     """One value of JSON per frame. Raises RankzeroError as ask_table() does."""
     frames = list(_ask(arguments))  # A comprehension would be one more frame below USER.
     return [frame.header["json"] for frame in frames]
 
 
-def ask_packed(arguments: List[str]) -> Tuple[Any, bytes]:
+def ask_packed(arguments: list[str]) -> tuple[Any, bytes]:
     """One value of JSON, and the bytes of the frames after it. Raises RankzeroError as ask_table() does."""
     value, parts = None, []
     for header, columns in _ask(arguments):
@@ -57,12 +58,12 @@ def ask_packed(arguments: List[str]) -> Tuple[Any, bytes]:
     return value, b"".join(parts)
 
 
-def ask_table(*commands: List[str]) -> Table:
+def ask_table(*commands: list[str]) -> Table:
     """The answers to one or more lists of arguments, as one table.
 
     Raises RankzeroError: what the command says is wrong, or what keeps it from answering.
     """
-    columns: List[Column] = []
+    columns: list[Column] = []
     rows = 0
     for header, parts in chain.from_iterable(map(_ask, commands)):
         columns = columns or _columns_of(header)
@@ -72,7 +73,7 @@ def ask_table(*commands: List[str]) -> Table:
     return Table(columns, rows)
 
 
-def ask_tables(arguments: List[str]) -> Iterator[Table]:
+def ask_tables(arguments: list[str]) -> Iterator[Table]:
     """One table per frame, which the caller can process while the command computes the next.
 
     Raises RankzeroError as ask_table() does, possibly after some tables.
@@ -84,11 +85,11 @@ def ask_tables(arguments: List[str]) -> Iterator[Table]:
         yield Table(columns, header["length"])
 
 
-def _columns_of(header: Dict[str, Any]) -> List[Column]:
+def _columns_of(header: dict[str, Any]) -> list[Column]:
     return [Column(each["name"], each["type"], each.get("bool", False)) for each in header["columns"]]
 
 
-def _ask(arguments: List[str]) -> Iterator[Frame]:
+def _ask(arguments: list[str]) -> Iterator[Frame]:
     """All frames but the last, which only says that it is the last."""
     command, words = [*command_of("read runs"), "columns"], list(map(encodable, arguments))
     process = (ReaderProcess if arguments[1] in OF_TRAINERS else kept_or_new)(command, words)
@@ -106,7 +107,7 @@ def _ask(arguments: List[str]) -> Iterator[Frame]:
         judge([*command, *words], ended[0], end is not None, ended[1])
 
 
-def command_of(what: str) -> List[str]:
+def command_of(what: str) -> list[str]:
     """How to call it, as argv. Raises RankzeroError NOT_FOUND."""
     if sys.platform == "win32":
         raise RankzeroError(
@@ -122,7 +123,7 @@ def command_of(what: str) -> List[str]:
     return cli
 
 
-def judge(argv: List[str], status: int, is_whole: bool, said: str) -> None:
+def judge(argv: list[str], status: int, is_whole: bool, said: str) -> None:
     """What it has told beside a whole answer is a warning."""
     if status == 0 and is_whole:
         for notice in NOTICE.findall(said):
@@ -165,7 +166,7 @@ def _frames(stream: ReaderProcess) -> Generator[Frame, None, Any]:
         yield Frame(header, list(_sent(body, columns, sizes, rows)))
 
 
-def _sent(body: memoryview, columns: List[Dict[str, Any]], sizes: List[int], rows: int) -> Iterator[Sent]:
+def _sent(body: memoryview, columns: list[dict[str, Any]], sizes: list[int], rows: int) -> Iterator[Sent]:
     at = 0
     for column, size in zip(columns, sizes):
         data = body[at:at + size]
@@ -175,12 +176,12 @@ def _sent(body: memoryview, columns: List[Dict[str, Any]], sizes: List[int], row
         at += _padded(_nulls_of(column, rows))
 
 
-def _size_of(column: Dict[str, Any], rows: int) -> int:
+def _size_of(column: dict[str, Any], rows: int) -> int:
     size: int = column["bytes"] if column["type"] == "utf8" else rows * ROW_BYTES[column["type"]]
     return size
 
 
-def _nulls_of(column: Dict[str, Any], rows: int) -> int:
+def _nulls_of(column: dict[str, Any], rows: int) -> int:
     return rows if column.get("nulls") else 0
 
 

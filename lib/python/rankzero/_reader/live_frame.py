@@ -4,7 +4,7 @@ import os
 import subprocess
 import tempfile
 from html import escape
-from typing import Dict, NamedTuple, Optional, Tuple, Union
+from typing import NamedTuple, Union
 from urllib.parse import quote, urlsplit
 
 from .frames import command_of, judge
@@ -19,7 +19,7 @@ class Server(NamedTuple):
     link: str
 
 
-_servers: Dict[Tuple[str, ...], Server] = {}
+_servers: dict[tuple[str, ...], Server] = {}
 
 
 class LiveFrame:
@@ -41,7 +41,7 @@ class LiveFrame:
         return '<iframe style="%s" title="rankzero dashboard" src="%s"></iframe>' % (style, escape(self.url))
 
 
-def live_frame(run_dir: Optional[str], dir: Optional[Path], height: int, proxy: Optional[str]) -> LiveFrame:
+def live_frame(run_dir: str | None, dir: Path | None, height: int, proxy: str | None) -> LiveFrame:
     """Implements `rankzero.show`. Without `run_dir`, it shows the workspace of `dir`."""
     view = ""
     if run_dir is not None:
@@ -60,7 +60,7 @@ def _absolute(dir: Path) -> str:
     return str(dir) if "://" in str(dir) else os.path.abspath(dir)
 
 
-def _server_of(dir: Optional[Path]) -> Server:
+def _server_of(dir: Path | None) -> Server:
     # Without `dir`, the command chooses the directory, based on these.
     key = (os.getcwd(), os.environ.get("RANKZERO_DIR", "")) if dir is None else (_absolute(dir),)
     if key not in _servers or _servers[key].process.poll() is not None:
@@ -68,7 +68,7 @@ def _server_of(dir: Optional[Path]) -> Server:
     return _servers[key]
 
 
-def _start(dir: Optional[Path]) -> Server:
+def _start(dir: Path | None) -> Server:
     argv = [*command_of("show the dashboard"), "ui", "--notebook", "--port", "0"]
     if dir is not None:
         argv += ["--dir", _absolute(dir)]

@@ -2,7 +2,7 @@
 
 from array import array
 from math import nan
-from typing import Any, Dict, List, Optional
+from typing import Any
 
 from .columns import Column
 from .table import Table
@@ -11,7 +11,7 @@ from .table import Table
 class LoggedColumn(Column):
     """Keeps its cells as a list, because integers can have any size."""
 
-    def __init__(self, name: str, type: str, cells: List[Any]) -> None:
+    def __init__(self, name: str, type: str, cells: list[Any]) -> None:
         super().__init__(name, "utf8" if type == "text" else "f64")
         # The names `step`, `time` and `value` have no special meaning here.
         self.is_whole = self.is_nan_null = False
@@ -24,9 +24,9 @@ class LoggedColumn(Column):
                 self.nulls = bytearray(cell is None for cell in cells)
         self._cells = cells
 
-    def part(self, begin: int, end: Optional[int]) -> List[Any]:
+    def part(self, begin: int, end: int | None) -> list[Any]:
         return self._cells[begin:end]
 
 
-def logged_table(columns: List[Dict[str, Any]]) -> Table:
+def logged_table(columns: list[dict[str, Any]]) -> Table:
     return Table([LoggedColumn(**column) for column in columns], len(columns[0]["cells"]) if columns else 0)

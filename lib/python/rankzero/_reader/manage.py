@@ -2,7 +2,7 @@
 
 import errno
 import subprocess
-from typing import Sequence
+from collections.abc import Sequence
 
 from .._base.texts import encodable
 from ..errors import RankzeroError

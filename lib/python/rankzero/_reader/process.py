@@ -9,26 +9,24 @@ import subprocess
 import sys
 from contextlib import suppress
 from time import monotonic
-from typing import Any, Dict, List, Optional, Tuple
+from typing import Any
 
 from .._base.messages import say_line
 from ..errors import RankzeroError
 
 PIPE_BYTES = 1 << 20
 """Linux's default limit (/proc/sys/fs/pipe-max-size). A larger pipe blocks less often."""
-SET_PIPE_SIZE = 1031
-"""F_SETPIPE_SZ of <linux/fcntl.h>, which Python has a name for since 3.10."""
 REUSE_S = 10
 """Shorter than IDLE_MS in lib/cli/export/columns-loop.ts."""
 PROGRESS = re.compile(rb"rankzero: (waiting for artifact .*)\n")
 """Printed at once. See lib/artifact/stall-timeout.ts."""
 
-_idle: Dict[int, "ReaderProcess"] = {}
+_idle: dict[int, "ReaderProcess"] = {}
 """By the ID of the process that started it. A thread takes it out to use it, so no lock is needed."""
 
 
 def start_command(
-    argv: List[str], stderr: Optional[int], replies: Optional[int] = None
+    argv: list[str], stderr: int | None, replies: int | None = None
 ) -> "subprocess.Popen[bytes]":
     """With pipes for stdin and stdout, and in a session of its own, which Ctrl-C does not reach.
 
@@ -50,17 +48,17 @@ def start_command(
             "Set RANKZERO_CLI to the path of the rankzero command.",
         ) from None
     if sys.platform == "linux" and process.stdout is not None:
-        from fcntl import fcntl
+        from fcntl import F_SETPIPE_SZ, fcntl
 
         with suppress(OSError):  # A user with many pipes gets no larger ones.
-            fcntl(process.stdout, SET_PIPE_SIZE, PIPE_BYTES)
+            fcntl(process.stdout, F_SETPIPE_SZ, PIPE_BYTES)
     return process
 
 
 class ReaderProcess:
     """It uses no thread and no buffer, which a fork could find locked."""
 
-    def __init__(self, command: List[str], arguments: List[str]) -> None:
+    def __init__(self, command: list[str], arguments: list[str]) -> None:
         self._context = _context_of(command)
         self._owner = os.getpid()
         self._process = process = start_command([*command, *arguments], subprocess.PIPE)
@@ -70,7 +68,7 @@ class ReaderProcess:
         self._selector = selectors.DefaultSelector()
         for pipe in (self._out, self._err):
             self._selector.register(pipe, selectors.EVENT_READ)
-        self._stderr: List[bytes] = []
+        self._stderr: list[bytes] = []
         self._first_byte = b""
         self._idle_since = 0.0
 
@@ -84,7 +82,7 @@ class ReaderProcess:
                 self._selector.unregister(self._err)
         return os.readv(self._out, [into])
 
-    def accepts(self, command: List[str], arguments: List[str]) -> bool:
+    def accepts(self, command: list[str], arguments: list[str]) -> bool:
         """Sends another request. False unless its answer has begun, and will equal that of a new process."""
         is_alive = monotonic() - self._idle_since < REUSE_S and self._process.poll() is None
         if not is_alive or self._context != _context_of(command):
@@ -102,7 +100,7 @@ class ReaderProcess:
         if _idle.setdefault(self._owner, self) is not self:
             self.kill()
 
-    def wait(self) -> Tuple[int, str]:
+    def wait(self) -> tuple[int, str]:
         """Returns the exit status and stderr."""
         with self._process, self._selector:
             while self._read_stderr():
@@ -123,7 +121,7 @@ class ReaderProcess:
         return bool(data)
 
 
-def kept_or_new(command: List[str], arguments: List[str]) -> ReaderProcess:
+def kept_or_new(command: list[str], arguments: list[str]) -> ReaderProcess:
     """A process that is answering `arguments`. The caller ends with its `keep`, `wait` or `kill`."""
     kept, is_accepted = _idle.pop(os.getpid(), None), False
     if kept is not None:
@@ -135,7 +133,7 @@ def kept_or_new(command: List[str], arguments: List[str]) -> ReaderProcess:
     return kept if kept and is_accepted else ReaderProcess(command, ["--stay", *arguments])
 
 
-def _context_of(command: List[str]) -> Any:
+def _context_of(command: list[str]) -> Any:
     """What a new process would inherit."""
     try:
         return command, os.getcwd(), os.stat(".").st_ino, os.geteuid(), dict(os.environ)

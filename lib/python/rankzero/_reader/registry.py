@@ -3,18 +3,20 @@
 In: references as the command line takes them: `net` (the newest complete version), `net:3`, `net:production`.
 Out: what `rankzero artifacts … --json` prints. Invariant: each call tells, or changes, the present state.
 """
+import builtins
 import copy
 import json
 import os
 import subprocess
-from typing import Any, Dict, List, Mapping, Optional, Sequence, Union
+from collections.abc import Mapping, Sequence
+from typing import Any, Union
 
 from .._base.texts import as_native
 from ..errors import RankzeroError
 from .frames import command_of, judge
 
 Path = Union[str, "os.PathLike[str]"]
-Version = Dict[str, Any]
+Version = dict[str, Any]
 """`name`, `version`, `type`, `state`, `aliases`, `tags`, `run`, `step`, `metrics`, `files`, `bytes`, …"""
 
 
@@ -25,12 +27,12 @@ class Artifacts:
     `rankzero artifacts --json` prints.
     """
 
-    def __init__(self, dir: Optional[Path], project: Optional[str] = None) -> None:
+    def __init__(self, dir: Path | None, project: str | None = None) -> None:
         self._project = [] if project is None else ["--project=%s" % project]
         self._below = [] if dir is None else ["--dir", os.path.expanduser(os.fspath(dir))]
-        self._remote: List[str] = []
+        self._remote: list[str] = []
 
-    def list(self, name: Optional[str] = None, by: str = "name") -> List[Dict[str, Any]]:
+    def list(self, name: str | None = None, by: str = "name") -> list[dict[str, Any]]:
         """Lists the versions of an artifact or, without a name, the storage used in bytes.
 
         Args:
@@ -61,7 +63,7 @@ class Artifacts:
         """
         return self._one("alias", "--", version, alias)
 
-    def tag(self, version: str, tags: Mapping[str, Optional[str]]) -> Version:
+    def tag(self, version: str, tags: Mapping[str, str | None]) -> Version:
         """Sets tags on a version, and returns the version.
 
         Args:
@@ -70,7 +72,7 @@ class Artifacts:
         """
         return self._one("tag", "--", version, *("%s=%s" % (key, value or "") for key, value in tags.items()))
 
-    def diff(self, before: str, after: str) -> Dict[str, Any]:
+    def diff(self, before: str, after: str) -> dict[str, Any]:
         """Returns the files that were `added`, `removed` and `changed`, and how many are the `same`.
 
         Args:
@@ -79,7 +81,7 @@ class Artifacts:
         """
         return self._one("diff", "--", before, after)
 
-    def check(self, version: Optional[str] = None, run: Optional[str] = None) -> List[Dict[str, Any]]:
+    def check(self, version: str | None = None, run: str | None = None) -> builtins.list[dict[str, Any]]:
         """Checks whether referenced external data has changed. By default, checks all current references.
 
         Args:
@@ -93,7 +95,7 @@ class Artifacts:
         of_run = [] if run is None else ["--run=%s" % run]
         return self._all("check", "--exit-zero", *of_run, *([] if version is None else ["--", version]))
 
-    def lineage(self, version: str) -> Dict[str, Any]:
+    def lineage(self, version: str) -> dict[str, Any]:
         """Returns the `version`, what it was `madeFrom` and what it was `usedBy`.
 
         Args:
@@ -101,7 +103,7 @@ class Artifacts:
         """
         return self._one("lineage", "--", version)
 
-    def gc(self, keep: Optional[Sequence[str]] = None, dry_run: bool = False) -> Dict[str, Any]:
+    def gc(self, keep: Sequence[str] | None = None, dry_run: bool = False) -> dict[str, Any]:
         """Deletes the versions that no retention rule keeps.
 
         Args:
@@ -111,7 +113,7 @@ class Artifacts:
         rules = [] if keep is None else ["--keep=%s" % rule for rule in keep]
         return self._one("gc", *rules, *(["--dry-run"] if dry_run else []))
 
-    def audit(self) -> List[Dict[str, Any]]:
+    def audit(self) -> builtins.list[dict[str, Any]]:
         """Returns the audit log: who moved aliases, set tags and deleted versions, and when."""
         return self._all("audit")
 
@@ -128,7 +130,7 @@ class Artifacts:
         other._remote = ["--remote=%s" % url]
         return other
 
-    def push(self, *versions: str) -> Dict[str, Any]:
+    def push(self, *versions: str) -> dict[str, Any]:
         """Uploads versions to the bucket of `remote()`, or else to `RANKZERO_S3_URL`.
 
         Args:
@@ -139,15 +141,15 @@ class Artifacts:
         """
         return self._one("push", "--", *versions)
 
-    def _one(self, *words: str) -> Dict[str, Any]:
+    def _one(self, *words: str) -> dict[str, Any]:
         first, *_ = self._ask(words)
         return first
 
-    def _all(self, *words: str) -> List[Dict[str, Any]]:
+    def _all(self, *words: str) -> builtins.list[dict[str, Any]]:
         answers = self._ask(words)  # Returned at once it would be one frame less below the user.
         return answers
 
-    def _ask(self, words: Sequence[str]) -> List[Dict[str, Any]]:
+    def _ask(self, words: Sequence[str]) -> builtins.list[dict[str, Any]]:
         name, *more = words
         if self._remote and name not in ("push", "list", "get", "alias", "gc", "audit"):
             raise RankzeroError("USAGE",

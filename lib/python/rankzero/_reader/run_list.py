@@ -2,19 +2,19 @@
 
 import json
 from struct import unpack_from
-from typing import Any, Dict, List, Optional
+from typing import Any
 
-Json = Dict[str, Any]
+Json = dict[str, Any]
 
 
 class PackedRuns:
     def __init__(self, header: Json, numbers: bytes) -> None:
-        self.runs: List[Json] = header["runs"]
-        self._layouts: List[str] = header["layouts"]
+        self.runs: list[Json] = header["runs"]
+        self._layouts: list[str] = header["layouts"]
         self._numbers = numbers
-        self._summaries: Optional[List[Json]] = None
+        self._summaries: list[Json] | None = None
 
-    def summaries(self) -> List[Json]:
+    def summaries(self) -> list[Json]:
         """The runs as `rankzero runs --json` prints them."""
         if self._summaries is None:
             layouts = [json.loads("[%s]" % text[1:].replace("\n", ",")) for text in self._layouts]

@@ -1,13 +1,13 @@
 """Validates `steps=` and `samples=`, and turns them into flags of `rankzero columns`."""
 
-from typing import Any, List, Optional
+from typing import Any
 
 from ..errors import RankzeroError
 
 STEP_MAX = 2**53 - 1
 
 
-def step_options(steps: Any, samples: Any) -> List[str]:
+def step_options(steps: Any, samples: Any) -> list[str]:
     """Raises RankzeroError USAGE."""
     options = []
     if steps is not None:
@@ -33,7 +33,7 @@ def _range_option(steps: Any) -> str:
     )
 
 
-def _whole(value: Any) -> Optional[int]:
+def _whole(value: Any) -> int | None:
     """Also accepts NumPy integers and floats such as 1e4. None if the value is invalid."""
     try:
         number = int(value)

@@ -1,5 +1,6 @@
 """Rows in columns: lists with the standard library alone, data frames where pandas or polars is installed."""
-from typing import Any, Dict, Iterator, List, Union, overload
+from collections.abc import Iterator
+from typing import Any, overload
 
 from ..errors import RankzeroError
 from .columns import Column
@@ -17,12 +18,12 @@ class Table:
     The list of a column is cached, so copy it before changing it.
     """
 
-    def __init__(self, columns: List[Column], rows: int) -> None:
+    def __init__(self, columns: list[Column], rows: int) -> None:
         self._columns = {column.name: column for column in columns}
         self._rows = rows
 
     @property
-    def columns(self) -> List[str]:
+    def columns(self) -> list[str]:
         """The names of the columns."""
         return list(self._columns)
 
@@ -30,13 +31,13 @@ class Table:
         return self._rows
 
     @overload
-    def __getitem__(self, key: str) -> List[Any]: ...
+    def __getitem__(self, key: str) -> list[Any]: ...
     @overload
-    def __getitem__(self, key: int) -> Dict[str, Any]: ...
+    def __getitem__(self, key: int) -> dict[str, Any]: ...
     @overload
-    def __getitem__(self, key: slice) -> List[Dict[str, Any]]: ...
+    def __getitem__(self, key: slice) -> list[dict[str, Any]]: ...
 
-    def __getitem__(self, key: Union[str, int, slice]) -> Any:
+    def __getitem__(self, key: str | int | slice) -> Any:
         """A column by name, a row by number, or some rows. The list of a column is made once: copy it to
         change it.
 
@@ -51,7 +52,7 @@ class Table:
             raise IndexError("row %d is out of range: the table has %d rows" % (key, self._rows))
         return {name: column.part(at, at + 1)[0] for name, column in self._columns.items()}
 
-    def __iter__(self) -> Iterator[Dict[str, Any]]:
+    def __iter__(self) -> Iterator[dict[str, Any]]:
         names = self.columns
         for values in zip(*(column.list() for column in self._columns.values())):
             yield dict(zip(names, values))

@@ -1,6 +1,6 @@
 """A stand-in for `comet_ml.config`."""
 
-from typing import Any, Optional
+from typing import Any
 
 from .._compat.comet.experiment import get_running_experiment
 from .._compat.comet.settings import get_config
@@ -11,7 +11,7 @@ __all__ = ["get_api_key", "get_config", "get_global_experiment", "get_running_ex
 get_global_experiment = get_running_experiment
 
 
-def get_api_key(api_key: Optional[str], config: Any) -> Any:
+def get_api_key(api_key: str | None, config: Any) -> Any:
     """The API key.
 
     Args:

@@ -1,7 +1,6 @@
 /** The line plots of one name, from several runs, in one chart. */
 import type { JSX } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { groupBy } from '../../../state/group-by.ts'
 import { MEDIA_RUNS_SHOWN, TABLE_BYTES_MAX } from '../../limits.ts'
 import { NO_STEP, stemOf, type MediaCard } from '../../model/core-media.ts'
 import { plotted, type PlotSpec, type Plotted } from '../../model/core-plot.ts'
@@ -56,7 +55,7 @@ export function SharedPlot({ card, namesRuns }: { card: MediaCard; namesRuns: bo
     const drawn = loaded.all.flatMap(({ data, ...tile }) =>
       typeof data === 'string' ? [] : { ...tile, ...data },
     )
-    return [...groupBy(drawn, ({ spec }) => JSON.stringify([spec.xTitle, spec.yTitle]))]
+    return [...Map.groupBy(drawn, ({ spec }) => JSON.stringify([spec.xTitle, spec.yTitle]))]
   }, [loaded])
   return (
     <div class="shared-plot" ref={box} aria-busy={loaded.key !== key}>

@@ -2,7 +2,6 @@
 import type { JSX, RefObject } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { ranksText } from '../../../record/rank-text.ts'
-import { groupBy } from '../../../state/group-by.ts'
 import {
   hasProse,
   roundedCell,
@@ -60,7 +59,7 @@ type Images = ReadonlyMap<string, MediaFile>
 /** By rank, since ranks give the images of their own rows the same names. */
 function useCellImages({ run, file, ranks }: OpenTable, rows: string[][]): ReadonlyMap<number, Images> {
   const [images, setImages] = useState(new Map<number, Images>())
-  const wanted = [...groupBy(rows, (row) => ranks.get(row) ?? file.rank)].map(([rank, own]) => {
+  const wanted = [...Map.groupBy(rows, (row) => ranks.get(row) ?? file.rank)].map(([rank, own]) => {
     const cells = new Set(own.flatMap((row) => row.slice(0, TABLE_COLUMNS_SHOWN)))
     return { rank, names: [...cells].filter((cell) => IMAGE_NAME.test(cell)) }
   })

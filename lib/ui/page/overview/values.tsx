@@ -2,7 +2,6 @@
 import type { JSX } from 'preact'
 import { flattened, textOf } from '../../../reader/core-filter-fields.ts'
 import type { ParamStatus } from '../../../record/run-status.ts'
-import { groupBy } from '../../../state/group-by.ts'
 import { Facts, ListCard } from './parts.tsx'
 
 interface Row {
@@ -39,7 +38,7 @@ const valueOf = ({ text, byRank }: Row): JSX.Element => (
 
 /** `from`: the length of the prefix that all keys of `rows` share. */
 function Tree({ rows, from }: { rows: readonly Row[]; from: number }): JSX.Element {
-  const groups = groupBy(rows, ({ key }) => PREFIX.exec(key.slice(from))?.[0] ?? '')
+  const groups = Map.groupBy(rows, ({ key }) => PREFIX.exec(key.slice(from))?.[0] ?? '')
   const leaves = groups.get('') ?? []
   groups.delete('')
   return (

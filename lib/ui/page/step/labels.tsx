@@ -2,7 +2,6 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { greatest, least } from '../../../base/extremes.ts'
-import { groupBy } from '../../../state/group-by.ts'
 import { AXIS_EXACT_STEPS_MAX } from '../../limits.ts'
 import { axisOfRole, type AxisSeries, axisText, isSuperseded, stepsText } from '../../model/core-axis.ts'
 import type { Sent } from '../../model/core-frame.ts'
@@ -51,7 +50,7 @@ function axisNameOf({ run: id, role, metric }: RunStep): string | null {
 }
 
 function queriesOf(items: readonly OnAxis[], keyOf: (item: OnAxis) => string): Query[] {
-  return [...groupBy(items, keyOf).values()].map((group) => {
+  return [...Map.groupBy(items, keyOf).values()].map((group) => {
     const steps = group.map(({ step }) => step)
     const ids = [...new Set(group.map(({ run }) => run))]
     return { metric: group[0]?.metric ?? '', ids, steps: [least(steps), greatest(steps)] }

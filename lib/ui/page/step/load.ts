@@ -1,5 +1,4 @@
 /** Reads what the step panel shows. */
-import { groupBy } from '../../../state/group-by.ts'
 import { STEP_LINES_SHOWN, STEP_METRICS_MAX, SERIES_ASKED_MAX } from '../../limits.ts'
 import { type AxisSeries, axisText, stepsText } from '../../model/core-axis.ts'
 import { type ReadSeries, valuesAtStep } from '../../model/core-best-step.ts'
@@ -161,7 +160,10 @@ export async function loadMoves(spot: Spot, isStale: () => boolean): Promise<Mov
     // A sparser metric needs its own earlier rows. Those with a similar gap share a request.
     const sparse = some.filter((name) => !dense.some((one) => one.metric === name))
     const whole = sparse.length === 0 ? [] : await seriesOf(run, sparse, [0, Infinity], isStale, 8)
-    for (const [gap, alike] of groupBy(whole, ({ columns }) => 2 ** Math.round(Math.log2(gapOf(columns))))) {
+    for (const [gap, alike] of Map.groupBy(
+      whole,
+      ({ columns }) => 2 ** Math.round(Math.log2(gapOf(columns))),
+    )) {
       const window: Steps = [Math.max(0, steps[0] - ROWS_BEFORE * gap), steps[1] + 2 * gap]
       series.push(
         ...(await seriesOf(

@@ -4,8 +4,9 @@ import json
 import os
 import re
 import shutil
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, Callable, Dict, Iterator, List, Mapping, Optional, Tuple
+from typing import TYPE_CHECKING, Any
 
 from ..._base.interrupts import is_foreign
 from ..._base.settings import is_switched_off
@@ -20,9 +21,9 @@ from .settings import chosen_workspace, get_config, url_of
 if TYPE_CHECKING:
     from ..stored_runs import StoredRun
 
-Response = Dict[str, Any]
+Response = dict[str, Any]
 
-_joined: Dict[int, Tuple[str, Run]] = {}
+_joined: dict[int, tuple[str, Run]] = {}
 """By process ID, the run that was last written to. A loop over experiments keeps only one open."""
 
 
@@ -35,7 +36,7 @@ def _reading() -> Iterator[None]:
         raise CometException(str(error)) from error
 
 
-def _stored_runs() -> List["StoredRun"]:
+def _stored_runs() -> list["StoredRun"]:
     from ..stored_runs import Listing  # Lazy, for a fast start-up.
 
     return Listing("comet").runs
@@ -52,12 +53,12 @@ class APIExperiment:
     """
 
     def __init__(
-        self, api_key: Optional[str] = None, *_: Any, previous_experiment: Optional[str] = None, **more: Any
+        self, api_key: str | None = None, *_: Any, previous_experiment: str | None = None, **more: Any
     ) -> None:
         self.id = self.key = str(previous_experiment or "")
         self._api_key = api_key
         self._found = more.get("_found") or keys.runs_at([self.key])
-        self._stored: Optional[StoredRun] = more.get("_stored")
+        self._stored: StoredRun | None = more.get("_stored")
         labels = self._found[-1] if self._found else {}
         self.project_name = labels.get("project")
         self.name = labels.get("name") or self.key[:9]
@@ -67,16 +68,16 @@ class APIExperiment:
     def get_name(self) -> str:
         return str(self.name)
 
-    def get_parameters_summary(self, parameter: Optional[str] = None) -> Any:
+    def get_parameters_summary(self, parameter: str | None = None) -> Any:
         """Returns a list of dicts, or the dict of one `parameter`, which is `[]` if it is absent."""
         found = self._read(lambda results, run: results.parameters(run))
         return found if parameter is None else next((one for one in found if one["name"] == parameter), [])
 
-    def get_metrics(self, metric: Optional[str] = None) -> Any:
+    def get_metrics(self, metric: str | None = None) -> Any:
         """Returns every value of one `metric`, or of all."""
         return self._read(lambda results, run: results.metrics(run, metric))
 
-    def get_metrics_summary(self, metric: Optional[str] = None) -> Any:
+    def get_metrics_summary(self, metric: str | None = None) -> Any:
         """Returns a list of dicts, or the dict of one `metric`, which is `[]` if it is absent."""
         found = self._read(lambda results, run: results.metric_summaries(run, metric))
         return found if metric is None or not found else found[0]
@@ -128,8 +129,8 @@ class APIExperiment:
     def log_metrics(
         self,
         metric_dict: Mapping[str, Any],
-        step: Optional[int] = None,
-        epoch: Optional[int] = None,
+        step: int | None = None,
+        epoch: int | None = None,
         *_: Any,
         **__: Any,
     ) -> Response:
@@ -139,7 +140,7 @@ class APIExperiment:
     def log_parameter(self, parameter: str, value: Any, *_: Any, **__: Any) -> Response:
         return self.log_parameters({str(parameter): value})[0]
 
-    def log_parameters(self, param_dict: Mapping[str, Any], *_: Any, **__: Any) -> List[Response]:
+    def log_parameters(self, param_dict: Mapping[str, Any], *_: Any, **__: Any) -> list[Response]:
         return [self._write(lambda run: run.params(param_dict))]
 
     def log_other(self, key: Any, value: Any, *_: Any, **__: Any) -> Response:
@@ -148,7 +149,7 @@ class APIExperiment:
     def add_tag(self, tag: str) -> Response:
         return self.add_tags([tag])
 
-    def add_tags(self, tags: List[str]) -> Response:
+    def add_tags(self, tags: list[str]) -> Response:
         return self._write(lambda run: run.tags([str(tag) for tag in tags]))
 
     def end(self) -> None:
@@ -200,7 +201,7 @@ class API(Missing):
         api_key: Comet's API key. Ignored under `rankzero run`.
     """
 
-    def __init__(self, api_key: Optional[str] = None, *_: Any, **__: Any) -> None:
+    def __init__(self, api_key: str | None = None, *_: Any, **__: Any) -> None:
         super().__init__("comet.API")
         self._api_key = api_key
 
@@ -210,7 +211,7 @@ class API(Missing):
     get_experiment_by_id = get_experiment_by_key
 
     def get_experiments(
-        self, workspace: Any = None, project_name: Optional[str] = None, pattern: Optional[str] = None
+        self, workspace: Any = None, project_name: str | None = None, pattern: str | None = None
     ) -> Any:
         """Lists experiments, oldest first. Raises `CometException` if the runs cannot be read.
 
@@ -265,7 +266,7 @@ class API(Missing):
         with _reading():
             return list(dict.fromkeys(one.listed["project"] for one in _stored_runs()))
 
-    def _experiment(self, wanted: str, found: List[keys.Summary]) -> Any:
+    def _experiment(self, wanted: str, found: list[keys.Summary]) -> Any:
         """Not None for an unknown one, which may exist in Comet: the script's next call would raise."""
         running = own_experiment()
         if not found and running is not None and running._has_key(str(wanted)):

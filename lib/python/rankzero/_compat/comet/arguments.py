@@ -3,12 +3,13 @@
 import ast
 import re
 import warnings
-from typing import Any, Dict, Optional, Sequence
+from collections.abc import Sequence
+from typing import Any
 
 
-def parameters_of(words: Sequence[str]) -> Dict[str, Any]:
-    found: Dict[str, Any] = {}
-    option: Optional[str] = None
+def parameters_of(words: Sequence[str]) -> dict[str, Any]:
+    found: dict[str, Any] = {}
+    option: str | None = None
     for at, word in enumerate(words):
         name, equals, value = word.lstrip("-").partition("=")
         is_option = re.match(r"--?[^\d.-]", word) is not None

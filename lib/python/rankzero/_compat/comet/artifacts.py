@@ -3,9 +3,10 @@
 import os
 import re
 import tempfile
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from types import SimpleNamespace
-from typing import Any, Dict, List, Mapping, NamedTuple, Optional, Sequence
+from typing import Any, NamedTuple
 
 from ..._media.convert import content_of
 from ...errors import RankzeroError
@@ -25,7 +26,7 @@ class Artifact:
         self,
         name: str,
         artifact_type: str = "dataset",
-        version: Optional[str] = None,
+        version: str | None = None,
         aliases: Any = None,
         metadata: Any = None,
         version_tags: Any = None,
@@ -38,14 +39,14 @@ class Artifact:
         self.aliases = set(aliases or ())
         self.metadata = metadata
         self.version_tags = set(version_tags or ())
-        self.download_local_path: Optional[str] = None
+        self.download_local_path: str | None = None
         self._contents = versions.Contents()
-        self._logged: Optional[versions.Version] = None
+        self._logged: versions.Version | None = None
 
     def add(
         self,
         local_path_or_data: Any,
-        logical_path: Optional[str] = None,
+        logical_path: str | None = None,
         overwrite: bool = False,
         copy_to_tmp: bool = True,
         *_: Any,
@@ -54,7 +55,7 @@ class Artifact:
         """Adds a file, the files of a directory, or a file object."""
         self._draft().add(content_of(local_path_or_data), logical_path, copy_to_tmp)
 
-    def add_remote(self, uri: str, logical_path: Optional[str] = None, *_: Any, **__: Any) -> None:
+    def add_remote(self, uri: str, logical_path: str | None = None, *_: Any, **__: Any) -> None:
         """Adds a reference, whose data stays where it is."""
         self._draft().refer(uri, logical_path)
 
@@ -75,9 +76,9 @@ class LoggedAsset(NamedTuple):
     """A file of a version."""
 
     logical_path: str
-    size: Optional[int]
+    size: int | None
     remote: bool
-    link: Optional[str]
+    link: str | None
     of: versions.Version
 
     def download(self, local_path: Any = None, *_: Any, **__: Any) -> Any:
@@ -103,7 +104,7 @@ class LoggedArtifact:
         return frozenset(versions.original(alias) for alias in self._version.facts["aliases"])
 
     @property
-    def metadata(self) -> Dict[str, Any]:
+    def metadata(self) -> dict[str, Any]:
         return {key: value for key, value in self._version.facts["metadata"].items() if key != VERSION_KEY}
 
     @property
@@ -111,14 +112,14 @@ class LoggedArtifact:
         return int(self._version.facts["bytes"])
 
     @property
-    def assets(self) -> List[LoggedAsset]:
+    def assets(self) -> list[LoggedAsset]:
         return [
             LoggedAsset(path, entry["size"], "uri" in entry, entry.get("uri"), self._version)
             for path, entry in self._version.entries.items()
         ]
 
     @property
-    def remote_assets(self) -> List[LoggedAsset]:
+    def remote_assets(self) -> list[LoggedAsset]:
         return [asset for asset in self.assets if asset.remote]
 
     def get_asset(self, asset_logical_path: str) -> LoggedAsset:
@@ -148,7 +149,7 @@ class LoggedArtifact:
         return missing("comet", "LoggedArtifact.%s" % name)
 
 
-def log_artifact(run: Optional[Run], artifact: Artifact) -> Any:
+def log_artifact(run: Run | None, artifact: Artifact) -> Any:
     """A version string that the script chose becomes an alias."""
     if run is None:
         return artifact
@@ -170,7 +171,7 @@ def log_model_version(run: Run, name: str, files: Mapping[str, Any], metadata: A
     return versions.log(run, name, "model", contents, (), metadata)
 
 
-def get_artifact(run: Run, reference: str, version_or_alias: Optional[str]) -> LoggedArtifact:
+def get_artifact(run: Run, reference: str, version_or_alias: str | None) -> LoggedArtifact:
     """`reference`: `[workspace/]name[:version_or_alias]`. Raises LookupError or CometException."""
     path, which = versions.split(reference)
     try:
@@ -189,7 +190,7 @@ def find(run: Run, path: Sequence[str], which: str) -> versions.Version:
     return _find(run, None, path[-1], which)
 
 
-def _find(run: Run, project: Optional[str], name: str, which: str) -> versions.Version:
+def _find(run: Run, project: str | None, name: str, which: str) -> versions.Version:
     major = re.fullmatch(r"(\d+)\.0\.0", which)
     if major is None:
         return versions.find(run, project, name, "latest" if which == "Latest" else which)

@@ -3,7 +3,7 @@
 import sys
 import threading
 import time
-from typing import Any, Dict
+from typing import Any
 
 from ..shims import Missing
 
@@ -27,7 +27,7 @@ _MAPPINGS = "config deprecated_params feature_toggles points_3d_upload_limits rp
 _SETS = "autolog_metrics_ignore autolog_others_ignore autolog_parameters_ignore"
 
 
-def inert_attributes() -> Dict[str, Any]:
+def inert_attributes() -> dict[str, Any]:
     return {
         **dict.fromkeys(_SWITCHES.split(), False),
         **dict.fromkeys(_UNSET.split()),

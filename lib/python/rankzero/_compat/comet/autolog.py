@@ -2,10 +2,11 @@
 
 import inspect
 import sys
+from collections.abc import Callable
 from functools import partial, wraps
 from importlib import import_module
 from types import SimpleNamespace
-from typing import Any, Callable, Dict, List, Set
+from typing import Any
 
 from ..._base.interrupts import is_foreign
 from ..._base.patches import replace
@@ -19,13 +20,13 @@ from .labels import LOCAL
 
 Function = Callable[..., Any]
 
-_fitting: List[Any] = []
+_fitting: list[Any] = []
 """The estimator of the outermost `fit()`. Those that it fits in turn, perhaps in threads, are not logged."""
-_inner_params: Dict[str, Any] = {}
+_inner_params: dict[str, Any] = {}
 """comet_ml logs those too, each over the one before, so Comet gets the last value of each name."""
 
 WRITER = "torch.utils.tensorboard"
-_followed: Set[str] = set()
+_followed: set[str] = set()
 """comet_ml patches only the frameworks that are imported after it."""
 
 
@@ -140,7 +141,7 @@ def _with_callback(framework: str, experiment: Experiment, given: Any, first: An
     return [*(_guarded_methods(framework, one) for one in added), *others]
 
 
-def _with_points(experiment: Experiment, callbacks: List[Any]) -> List[Any]:
+def _with_points(experiment: Experiment, callbacks: list[Any]) -> list[Any]:
     from .keras_points import BatchCounter, Points  # Lazy, since it imports Keras.
 
     points = _guarded_methods("keras", Points(experiment))

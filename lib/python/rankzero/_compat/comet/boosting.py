@@ -2,8 +2,9 @@
 
 import json
 import sys
+from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import Any, Callable, Mapping
+from typing import Any
 
 from .conversions import other_attributes
 from .labels import LOCAL

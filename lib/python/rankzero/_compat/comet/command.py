@@ -4,14 +4,14 @@ import os
 import subprocess
 import sys
 from argparse import ArgumentParser
+from collections.abc import Sequence
 from pathlib import Path
-from typing import List, Optional, Sequence
 
 from .names import CometException
 from .optimizer import Optimizer
 
 
-def main(raw_args: Optional[Sequence[str]] = None) -> int:
+def main(raw_args: Sequence[str] | None = None) -> int:
     """Returns the exit status."""
     words = list(sys.argv[1:] if raw_args is None else raw_args)
     if words[:1] != ["optimize"]:
@@ -22,7 +22,7 @@ def main(raw_args: Optional[Sequence[str]] = None) -> int:
         sys.exit("rankzero: comet optimize failed: %s" % error)
 
 
-def _optimize(words: List[str]) -> int:
+def _optimize(words: list[str]) -> int:
     parser = ArgumentParser(prog="comet optimize", description="Run a search in this runs directory.")
     parser.add_argument("-j", "--parallel", type=int, default=1, help="start this many workers")
     parser.add_argument("-t", "--trials", type=int, help="run each combination this many times")
@@ -45,7 +45,7 @@ def _optimize(words: List[str]) -> int:
     return _run_workers(command, optimizer.id, options.parallel)
 
 
-def _run_workers(command: List[str], search: str, count: int) -> int:
+def _run_workers(command: list[str], search: str, count: int) -> int:
     env = {**os.environ, "COMET_OPTIMIZER_ID": search, "COMET_OPTIMIZER_PROCESS_JOBS": str(count)}
     workers = [
         subprocess.Popen(command, env={**env, "COMET_OPTIMIZER_PROCESS_ID": str(nth)}) for nth in range(count)

@@ -4,8 +4,9 @@ import json
 import os
 import re
 import shutil
-from functools import lru_cache
-from typing import Any, Dict, Iterator, List, NamedTuple, Tuple
+from collections.abc import Iterator
+from functools import cache
+from typing import Any, NamedTuple
 
 from ..shims import say_once
 
@@ -22,8 +23,8 @@ class Entry(NamedTuple):
     path: str
 
 
-@lru_cache(maxsize=None)
-def entries() -> Dict[str, Entry]:
+@cache
+def entries() -> dict[str, Entry]:
     """By the name of the equivalent variable. The job's directory comes before that of this process."""
     folders = (os.environ.get("RANKZERO_WORKDIR", ""), "")
     named = os.path.expanduser(os.environ.get("COMET_CONFIG", "").strip())
@@ -32,13 +33,13 @@ def entries() -> Dict[str, Entry]:
         os.path.join(named, FILE) if os.path.isdir(named) else named,
         *(os.path.join(folder, FILE) for folder in (*folders, os.path.expanduser("~"))),
     ]
-    found: Dict[str, Entry] = {}
+    found: dict[str, Entry] = {}
     for path in map(os.path.abspath, filter(os.path.isfile, reversed(paths))):
         found.update((name, Entry(value, path)) for name, value in _read(path).items() if value)
     return found
 
 
-def write(path: str, values: Dict[str, Any], force: bool) -> None:
+def write(path: str, values: dict[str, Any], force: bool) -> None:
     """Saves the `COMET_*` values. Raises FileExistsError unless `force`, which keeps a backup."""
     lines = ["[comet]"]
     for name, value in sorted(values.items()):
@@ -52,7 +53,7 @@ def write(path: str, values: Dict[str, Any], force: bool) -> None:
         file.write("\n".join(lines) + "\n")
 
 
-def _read(path: str) -> Dict[str, str]:
+def _read(path: str) -> dict[str, str]:
     is_env, data = os.path.basename(path) == ".env", b""
     try:
         with open(path, "rb") as file:
@@ -67,15 +68,15 @@ def _read(path: str) -> Dict[str, str]:
     return dict(_variables(lines) if is_env else _options(lines))
 
 
-def _variables(lines: List[str]) -> Iterator[Tuple[str, str]]:
+def _variables(lines: list[str]) -> Iterator[tuple[str, str]]:
     for line in lines:
         match = re.fullmatch(r"(?:export\s+)?(COMET_\w+)\s*=\s*(.*)", line)
         if match:
             yield match[1], match[2].strip("'\"")
 
 
-def _options(lines: List[str]) -> Iterator[Tuple[str, str]]:
-    sections: List[str] = []
+def _options(lines: list[str]) -> Iterator[tuple[str, str]]:
+    sections: list[str] = []
     for line in lines:
         section, option = re.fullmatch(SECTION, line), re.fullmatch(OPTION, line)
         if section:

@@ -1,8 +1,9 @@
 """The forms of metrics and parameters that comet_ml takes, and the names that it gives them."""
 
 from collections import abc
+from collections.abc import Container, Iterator, Mapping
 from contextlib import suppress
-from typing import Any, Container, Dict, Iterator, Mapping
+from typing import Any
 
 from ..._base.fields import read_item, stable_text
 
@@ -47,7 +48,7 @@ def added(earlier: Any, later: Any, depth: int) -> Any:
     return fields
 
 
-def other_attributes(owner: Any, known: Container[str]) -> Dict[str, Any]:
+def other_attributes(owner: Any, known: Container[str]) -> dict[str, Any]:
     """comet_ml logs the class attributes and properties of an object too."""
     found = {}
     for name in dir(owner):

@@ -8,8 +8,9 @@ import hashlib
 import os
 import struct
 import sys
+from collections.abc import Mapping
 from contextlib import suppress
-from typing import Any, Mapping, Optional
+from typing import Any
 
 OFD_GETLK, OFD_SETLK = 36, 37
 """Linux's locks of an open file, which other descriptors of the process do not release."""
@@ -26,7 +27,7 @@ class Election:
         launch = repr([origin.get(name) for name in LAUNCH_FIELDS]).encode()
         self._start = int.from_bytes(hashlib.sha256(launch).digest()[:5], "big") << RANK_BITS
         self._rank, self._is_lost = rank, False
-        self._fd: Optional[int] = None
+        self._fd: int | None = None
         if sys.platform == "linux" and sys.maxsize > 2**32:
             with suppress(OSError):
                 self._fd = os.open(directory, os.O_RDONLY)

@@ -1,7 +1,8 @@
 """What an integration gets in place of a run when it logs automatically: one fit within an experiment."""
 
+from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import Any, Callable, Dict, Mapping, Optional
+from typing import Any
 from weakref import WeakKeyDictionary
 
 from ..._base.limits import STEP_MAX
@@ -20,8 +21,8 @@ class Fits:
 
     def __init__(self, run: Run) -> None:
         self.run = run
-        self.last_steps: Dict[str, int] = {}
-        self.values: Dict[str, Any] = {}
+        self.last_steps: dict[str, int] = {}
+        self.values: dict[str, Any] = {}
         self.renamed = 0
         self.of_model: WeakKeyDictionary[Any, Fit] = WeakKeyDictionary()
         if run.resumed:
@@ -39,9 +40,9 @@ class Fit:
     def __init__(self, experiment: Any) -> None:
         self._experiment = experiment
         self._fits: Fits = experiment._fits
-        self._names: Dict[str, Optional[str]] = {}
+        self._names: dict[str, str | None] = {}
         self._prefix = ""
-        self.label_of: Optional[Callable[[str, int], Label]] = None
+        self.label_of: Callable[[str, int], Label] | None = None
         """Takes the integration's name and step of a value. None: Comet gets the local ones."""
         self.rank = self._fits.run.rank
 
@@ -80,7 +81,7 @@ class Fit:
         if self._experiment.auto_metric_logging:
             self._fits.run.table(self._prefix + name, *content)
 
-    def _unused(self, values: Mapping[str, Any]) -> Dict[str, Any]:
+    def _unused(self, values: Mapping[str, Any]) -> dict[str, Any]:
         known, named = {**self._fits.values, **self._experiment.params}, {}
         for name, value in values.items():
             name = self._experiment._in_context(name)
@@ -89,7 +90,7 @@ class Fit:
                 named[own] = self._fits.values[own] = value
         return named
 
-    def _renamed(self, name: str) -> Optional[str]:
+    def _renamed(self, name: str) -> str | None:
         fits = self._fits
         while not self._prefix and fits.renamed < RENAMED_MAX:
             fits.renamed += 1

@@ -1,6 +1,6 @@
 """Finds the PyTorch model for Comet's Graph tab."""
 
-from typing import Any, Optional
+from typing import Any
 from weakref import WeakValueDictionary
 
 from ..._diagnosis.patching import Patcher
@@ -23,7 +23,7 @@ class Models:
         hooks.register_module_module_registration_hook(note)
         hooks.register_module_parameter_registration_hook(note)
 
-    def describe(self) -> Optional[str]:
+    def describe(self) -> str | None:
         """The text of the outermost module with the most submodules, the earliest of equal ones."""
         alive = list(self._modules.values())
         inner = {id(child) for module in alive for child in module.children()}

@@ -1,14 +1,15 @@
 """The series that comet_ml makes of a Keras fit. The rows of `rankzero.keras` have other names and steps."""
 
 import threading
+from collections.abc import Mapping
 from time import monotonic
-from typing import Any, Dict, Mapping, Optional
+from typing import Any
 
 import keras
 
 from .records import Label
 
-Logs = Optional[Mapping[str, Any]]
+Logs = Mapping[str, Any] | None
 
 
 class Points(keras.callbacks.Callback):  # type: ignore[misc]
@@ -26,10 +27,10 @@ class Points(keras.callbacks.Callback):  # type: ignore[misc]
         self._thread = threading.current_thread()
         self._began = monotonic()
         self._test_step = 0
-        self._batch: Optional[int] = None
+        self._batch: int | None = None
         """The training batch that has begun, and is not counted yet."""
         self._lock = threading.RLock()
-        self._halves: Dict[Any, Dict[str, Any]] = {}
+        self._halves: dict[Any, dict[str, Any]] = {}
         """The label or the values of a sampled batch, whichever came first."""
 
     def on_train_begin(self, logs: Logs = None) -> None:
@@ -117,5 +118,5 @@ class BatchCounter(keras.callbacks.Callback):  # type: ignore[misc]
         self._points.count_batch()
 
 
-def _prefixed(prefix: str, values: Mapping[str, Any]) -> Dict[str, Any]:
+def _prefixed(prefix: str, values: Mapping[str, Any]) -> dict[str, Any]:
     return {"%s_%s" % (prefix, name): one for name, one in values.items()}

@@ -3,8 +3,9 @@
 import hashlib
 import json
 import os
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import Any, Dict, List, Mapping, Optional, Sequence
+from typing import Any
 
 from ..._base.bounded_io import read_aside
 from ..._base.process import read_facts
@@ -16,10 +17,10 @@ from ..._rank.owner import with_mark
 from ...errors import RankzeroError
 from ..shims import say_once
 
-Summary = Dict[str, Any]
+Summary = dict[str, Any]
 
 
-def options_for(key: str, project: Optional[str]) -> Dict[str, Any]:
+def options_for(key: str, project: str | None) -> dict[str, Any]:
     """The arguments of `init()` that continue the experiment with this key, or create it."""
     by_project = {one["project"]: one for one in _runs_with(key)}
     if project in by_project:
@@ -63,7 +64,7 @@ def _text_of(value: Any) -> str:
     return str(value)
 
 
-def runs_at(place: Sequence[str]) -> List[Summary]:
+def runs_at(place: Sequence[str]) -> list[Summary]:
     """`place`: an experiment key, or a workspace, a project and a name."""
     if len(place) > 1:
         return [one for one in _runs() if [one["project"], one["name"]] == place[1:]]
@@ -78,7 +79,7 @@ def directory_of(place: Sequence[str]) -> str:
     return str(found[-1]["dir"])
 
 
-def _runs() -> List[Summary]:
+def _runs() -> list[Summary]:
     """Oldest first."""
     from ..._reader.frames import ask_json  # Lazy, since most scripts pass no key.
 
@@ -94,7 +95,7 @@ def experiment_key_of(run: Summary) -> str:
     return str(run.get("cometKey") or comet_key(run["key"]))
 
 
-def _runs_with(key: str) -> List[Summary]:
+def _runs_with(key: str) -> list[Summary]:
     """The `key` of each is what `init()` needs to continue that very run."""
     runs = _runs()
     found = [one for one in runs if key in (one["key"], experiment_key_of(one), *one.get("aliases", ()))]

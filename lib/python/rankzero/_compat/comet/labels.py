@@ -4,9 +4,10 @@ They are variables of one process, so they never number rows: ranks that call di
 different batches.
 """
 
+from collections.abc import Iterable, Mapping
 from math import isfinite
 from time import monotonic
-from typing import Any, Dict, Iterable, Mapping, Optional, Union
+from typing import Any
 
 from ..._base.limits import STEP_MAX
 from ..._base.values import number_of, plain
@@ -26,12 +27,12 @@ class Labels:
         self.run: Any = None
         self.has_backend = False
         """Whether the run is sent to Comet, now or by `sync`."""
-        self.step: Optional[int] = None
-        self.epoch: Union[int, float, None] = None
+        self.step: int | None = None
+        self.epoch: int | float | None = None
         self.has_graph = False
         self._has_own_graph = False
         self._has_passed_zero = False
-        self._counters: Dict[str, Any] = {}
+        self._counters: dict[str, Any] = {}
         """The parameters `curr_step` and `curr_epoch`, if they have changed since they were written."""
         self._counters_due = 0.0
 
@@ -46,7 +47,7 @@ class Labels:
             records.write("cometParams", {})
             records.run._lifecycle.before_end.append(self._write_counters)
 
-    def own_records(self) -> Optional[Records]:
+    def own_records(self) -> Records | None:
         """For what only Comet gets. Nothing merges that, so only the lowest rank writes it."""
         records = records_of(self.run) if self.has_backend else None
         return records if records is not None and records.may_be_lowest() else None
@@ -88,7 +89,7 @@ class Labels:
 
     # --- values
 
-    def label(self, context: Any, row_step: Optional[int] = None) -> Label:
+    def label(self, context: Any, row_step: int | None = None) -> Label:
         """A label omits a step that equals `row_step`, so that a growing `step=` needs no new ones."""
         label: Label = {} if row_step is not None and row_step == self.step else {"step": self.step}
         if self.epoch is not None:
@@ -134,6 +135,6 @@ class Labels:
             self._has_own_graph = not records.write_own("cometGraph", {})
 
 
-def _finite(value: Any) -> Optional[float]:
+def _finite(value: Any) -> float | None:
     number = number_of(value)[0]
     return float(number) if number is not None and isfinite(number) else None

@@ -5,7 +5,8 @@ step alone. Comet's own `loss` is sampled by the step of comet_ml, which the scr
 """
 
 import threading
-from typing import Any, Callable, Dict, Optional
+from collections.abc import Callable
+from typing import Any
 
 from ..._base.device import is_tensor_type, without_stop
 from ..._base.interrupts import is_foreign
@@ -35,9 +36,9 @@ class LossHooks:
         self._torch = torch
         self._counts_steps = counts_steps
         self._patcher = Patcher(torch)
-        self.describe_model: Callable[[], Optional[str]] = lambda: None
+        self.describe_model: Callable[[], str | None] = lambda: None
         self._thread = _Thread()
-        self._errors: Dict[str, Exception] = {}
+        self._errors: dict[str, Exception] = {}
         apply("loss", self._wrap, self._errors.__setitem__)
         if NAME in self._errors:
             raise self._errors[NAME]

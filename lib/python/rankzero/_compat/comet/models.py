@@ -3,8 +3,9 @@
 import json
 import os
 import tempfile
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import Any, BinaryIO, Callable, Dict, Iterator, NamedTuple, Optional, Tuple
+from typing import Any, BinaryIO, NamedTuple
 
 from ..._base.interrupts import is_foreign
 from ..._media.convert import files_below
@@ -21,11 +22,11 @@ from .names import CometException
 class ModelFile(NamedTuple):
     path: str
     format: str
-    about: Dict[str, Any]
+    about: dict[str, Any]
     write: Callable[[BinaryIO], Any]
 
 
-def log(experiment: Experiment, name: str, model: ModelFile, metadata: Optional[Dict[str, Any]]) -> None:
+def log(experiment: Experiment, name: str, model: ModelFile, metadata: dict[str, Any] | None) -> None:
     """Never raises: a script saves its model last, and may have more to do."""
     # Lightning gives its other ranks a placeholder.
     if not isinstance(experiment, Experiment) or not experiment._takes("log_model"):
@@ -47,7 +48,7 @@ def log(experiment: Experiment, name: str, model: ModelFile, metadata: Optional[
 
 
 @contextmanager
-def open_file(uri: str, stem: str) -> Iterator[Tuple[str, BinaryIO]]:
+def open_file(uri: str, stem: str) -> Iterator[tuple[str, BinaryIO]]:
     """The name and content of the model's file whose name begins with `stem`."""
     with tempfile.TemporaryDirectory() as scratch:
         try:
@@ -63,7 +64,7 @@ def open_file(uri: str, stem: str) -> Iterator[Tuple[str, BinaryIO]]:
             yield name, file
 
 
-def _files_of(uri: str, scratch: str) -> Dict[str, str]:
+def _files_of(uri: str, scratch: str) -> dict[str, str]:
     scheme, _, rest = uri.partition("://")
     *place, name = rest.split("/")
     running = get_running_experiment()
@@ -81,12 +82,12 @@ def _files_of(uri: str, scratch: str) -> Dict[str, str]:
     return _downloaded(version, scratch)
 
 
-def _downloaded(version: versions.Version, scratch: str) -> Dict[str, str]:
+def _downloaded(version: versions.Version, scratch: str) -> dict[str, str]:
     version.download(scratch, version.entries.values())
     return {path: os.path.join(scratch, path) for path in version.entries}
 
 
-def _assets_of(directory: str, model: str) -> Dict[str, str]:
+def _assets_of(directory: str, model: str) -> dict[str, str]:
     from ..._reader.frames import ask_json  # Lazy, for a fast start-up.
 
     return {

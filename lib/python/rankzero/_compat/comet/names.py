@@ -1,5 +1,6 @@
 """What scripts import from comet_ml beside Experiment; rankzero.comet has all of it."""
-from typing import Any, Dict, List, Optional, Sequence
+from collections.abc import Sequence
+from typing import Any
 
 
 class CometException(Exception):
@@ -13,7 +14,7 @@ class ConfusionMatrix:
         self,
         y_true: Any = None,
         y_predicted: Any = None,
-        labels: Optional[Sequence[str]] = None,
+        labels: Sequence[str] | None = None,
         matrix: Any = None,
         title: str = "Confusion Matrix",
         row_label: str = "Actual Category",
@@ -28,8 +29,8 @@ class ConfusionMatrix:
             self.compute_matrix(y_true, y_predicted)
 
     def clear(self) -> None:
-        self.true: List[Any] = []
-        self.predicted: List[Any] = []
+        self.true: list[Any] = []
+        self.predicted: list[Any] = []
         self.given = None
         self._is_logged = False
 
@@ -48,7 +49,7 @@ class ConfusionMatrix:
         self.true += list(y_true)
         self.predicted += list(y_predicted)
 
-    def to_json(self) -> Dict[str, Any]:
+    def to_json(self) -> dict[str, Any]:
         # Lazy, for a fast start-up.
         from ..._media.confusion import confusion_of
         from ..._media.convert import classes_of

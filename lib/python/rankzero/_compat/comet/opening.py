@@ -3,7 +3,7 @@
 import os
 import sys
 from contextlib import suppress
-from typing import Any, Dict, NamedTuple, Optional, Set
+from typing import Any, NamedTuple
 
 from ..._logger import purpose
 from ..._logger.agent import NO_API_KEY
@@ -18,27 +18,27 @@ from .settings import get_config, logged_in, warn_of_readable_key
 
 KEY = "COMET_EXPERIMENT_KEY"
 
-_used_keys: Set[Optional[str]] = set()
+_used_keys: set[str | None] = set()
 
 
 class Request(NamedTuple):
-    key: Optional[str]
+    key: str | None
     resumes: bool
-    project: Optional[str]
-    api_key: Optional[str]
-    choices: Dict[str, Any]
+    project: str | None
+    api_key: str | None
+    choices: dict[str, Any]
     """See `TrackerChoices` in lib/record/destination.ts."""
     is_offline: bool
     capture: bool
 
 
-def key_of(given: Optional[str], mode: Optional[str]) -> Optional[str]:
+def key_of(given: str | None, mode: str | None) -> str | None:
     """The key in the environment is that of one experiment, and not of each that a loop creates."""
     default = get_config("comet.experiment_key") or None
     return given or (None if mode in (None, "create") and default in _used_keys else default)
 
 
-def _for_daemons(api_key: Optional[str], is_offline: bool) -> Dict[str, Optional[str]]:
+def _for_daemons(api_key: str | None, is_offline: bool) -> dict[str, str | None]:
     api_key = api_key or logged_in.get("COMET_API_KEY")
     return {
         "RANKZERO_BACKEND": "comet",
@@ -47,7 +47,7 @@ def _for_daemons(api_key: Optional[str], is_offline: bool) -> Dict[str, Optional
     }
 
 
-def has_comet_backend(run: Optional[Run]) -> bool:
+def has_comet_backend(run: Run | None) -> bool:
     """A resumed run keeps the backends that it had."""
     default = "" if os.environ.get("RANKZERO_MEETING") else "comet"
     if "comet" in (name.strip() for name in (os.environ.get("RANKZERO_BACKEND") or default).split(",")):
@@ -65,7 +65,7 @@ def note_disabled() -> None:
         vars(sys)["_rankzero_tell_supervisor"]("disabled", "comet")
 
 
-def join_run(key: str, project: str, api_key: Optional[str]) -> Run:
+def join_run(key: str, project: str, api_key: str | None) -> Run:
     """Joins as an evaluation job does, whose role has no say in the status. Raises RankzeroError."""
     # The run keeps its backends. Adding Comet would upload the whole history of a local run.
     with environment({**_for_daemons(api_key, False), "RANKZERO_BACKEND": None}):
@@ -78,7 +78,7 @@ def open_run(request: Request) -> Run:
     """Raises RankzeroError."""
     for_daemons = _for_daemons(request.api_key, request.is_offline)
     project = request.project or logged_in.get("COMET_PROJECT_NAME")
-    options: Dict[str, Any] = {"key": request.key, "project": project}
+    options: dict[str, Any] = {"key": request.key, "project": project}
     kind = "drop-in"
     if request.key is not None and request.resumes:
         kind = "id"

@@ -3,10 +3,11 @@
 import ast
 import json
 import os
+from collections.abc import Collection, Iterator, Mapping
 from itertools import islice
 from math import exp, log
 from statistics import NormalDist
-from typing import Any, Collection, Dict, Iterator, List, Mapping, Optional
+from typing import Any
 
 from ..._base.values import plain
 from ..._logger.purpose import opening_for
@@ -46,10 +47,10 @@ class Optimizer:
     def __init__(
         self,
         config: Any = None,
-        trials: Optional[int] = None,
+        trials: int | None = None,
         verbose: int = 1,
         experiment_class: Any = "Experiment",
-        api_key: Optional[str] = None,
+        api_key: str | None = None,
         **options: Any,
     ) -> None:
         given = os.environ.get("COMET_OPTIMIZER_ID") or config
@@ -68,10 +69,10 @@ class Optimizer:
     def get_id(self) -> str:
         return self.id
 
-    def status(self) -> Dict[str, Any]:
+    def status(self) -> dict[str, Any]:
         return {**self._config, "id": self.id, "status": "completed" if self._is_complete else "running"}
 
-    def next_data(self) -> Optional[Dict[str, Any]]:
+    def next_data(self) -> dict[str, Any] | None:
         for count, values in self._trials:
             # `start()` would otherwise return the experiment of the trial before.
             running = own_experiment()
@@ -87,10 +88,10 @@ class Optimizer:
         self._is_complete = True
         return None
 
-    def get_parameters(self) -> Iterator[Dict[str, Any]]:
+    def get_parameters(self) -> Iterator[dict[str, Any]]:
         return iter(self.next_data, None)
 
-    def next(self, **options: Any) -> Optional[Experiment]:
+    def next(self, **options: Any) -> Experiment | None:
         data = self.next_data()
         if data is None:
             return None
@@ -109,7 +110,7 @@ class Optimizer:
         return missing("comet", "Optimizer." + name)
 
 
-def _create(given: Any, trials: Optional[int]) -> str:
+def _create(given: Any, trials: int | None) -> str:
     try:
         config = plain(given if isinstance(given, Mapping) else _read(given))
         algorithm, spec = _field(config, "algorithm", "the config"), config.get("spec") or {}
@@ -144,14 +145,14 @@ def _field(given: Mapping[str, Any], field: str, owner: str, default: Any = None
     return value
 
 
-def _number(given: Mapping[str, Any], field: str, owner: str, default: Optional[int] = None) -> Any:
+def _number(given: Mapping[str, Any], field: str, owner: str, default: int | None = None) -> Any:
     value = _field(given, field, owner, default)
     if not isinstance(value, (int, float)):
         raise _invalid("'%s' of %s is %r; write a number, without quotes" % (field, owner, value))
     return value
 
 
-def _count(given: Mapping[str, Any], field: str, owner: str, default: Optional[int] = None) -> int:
+def _count(given: Mapping[str, Any], field: str, owner: str, default: int | None = None) -> int:
     value = _number(given, field, owner, default)
     if not (value >= 1 and value % 1 == 0):
         raise _invalid("'%s' of %s is %r; write a positive integer" % (field, owner, value))
@@ -174,7 +175,7 @@ def _read(path: Any) -> Any:
         return ast.literal_eval(text)
 
 
-def _parameter(name: str, given: Any, grid_size: Optional[int]) -> Dict[str, Any]:
+def _parameter(name: str, given: Any, grid_size: int | None) -> dict[str, Any]:
     """In the terms of search_space.py. `grid_size` is None in a random search."""
     if not isinstance(given, Mapping):
         return {"values": given if isinstance(given, list) else [given]}
@@ -199,7 +200,7 @@ def _parameter(name: str, given: Any, grid_size: Optional[int]) -> Dict[str, Any
     return {"distribution": kind, **fields}
 
 
-def _spread(kind: str, fields: Mapping[str, float], size: int) -> List[float]:
+def _spread(kind: str, fields: Mapping[str, float], size: int) -> list[float]:
     """Evenly spaced values from `min` to `max`, or quantiles of a normal distribution."""
     if "normal" in kind:
         values = [NormalDist(fields["mu"], fields["sigma"]).inv_cdf((at + 0.5) / size) for at in range(size)]

@@ -2,10 +2,11 @@
 
 import os
 from collections import deque
+from collections.abc import Iterable, Mapping
 from functools import partial
 from math import isfinite
 from time import monotonic
-from typing import Any, Deque, Dict, Iterable, List, Mapping, Optional, Tuple
+from typing import Any
 
 from ..._base.device import Arriving, begin
 from ..._base.format import Kind, json_bytes
@@ -18,7 +19,7 @@ from ..._logger.worker_run import WorkerRun
 from ..shims import say_once
 from .election import Election
 
-Label = Dict[str, Any]
+Label = dict[str, Any]
 
 LABELLED_NAMES_MAX = 64
 """So many names of any length fit into one record."""
@@ -29,13 +30,13 @@ class Records:
 
     def __init__(self, run: WorkerRun) -> None:
         self.run = run
-        self._declared: Dict[str, Label] = {}
-        self._epoch: Optional[Tuple[Optional[int]]] = None
+        self._declared: dict[str, Label] = {}
+        self._epoch: tuple[int | None] | None = None
         """The epoch that was declared, which can itself be None."""
-        self._arriving: Deque[Tuple[Dict[str, Any], Label]] = deque()
+        self._arriving: deque[tuple[dict[str, Any], Label]] = deque()
         """Points in the order of their calls, from the first one that is still on a device."""
-        self._deferred: List[Dict[str, Any]] = []
-        self._election: Optional[Election] = None
+        self._deferred: list[dict[str, Any]] = []
+        self._election: Election | None = None
         place = run._journal._place
         if run.world_size > 1 and place.options is not None and place.path:
             self._election = Election(os.path.dirname(place.path), place.options.origin, run.rank)
@@ -80,7 +81,7 @@ class Records:
         if changed:
             self._relabel(changed, label)
 
-    def _relabel(self, changed: List[str], label: Label) -> None:
+    def _relabel(self, changed: list[str], label: Label) -> None:
         declared, recorder, pending = self._declared, self.run._recorder, self.run._pending
 
         def write() -> bool:
@@ -107,7 +108,7 @@ class Records:
             self._epoch = (whole,)
             self.run._recorder.submit("set_epoch", epoch, partial(self._write_epoch, whole))
 
-    def _write_epoch(self, epoch: Optional[int]) -> bool:
+    def _write_epoch(self, epoch: int | None) -> bool:
         # Values that are still on a device belong to the previous epoch.
         self.run._pending.settle()
         return self.run._recorder.payload(Kind.facts, {"cometEpoch": epoch})
@@ -118,7 +119,7 @@ class Records:
         self._arriving.append(({name: one for name, one in begun.items() if one is not None}, label))
         self.flush()
 
-    def flush(self, until: Optional[float] = None) -> None:
+    def flush(self, until: float | None = None) -> None:
         """Writes the points that have arrived, or that arrive before the monotonic time `until`."""
         if not self._arriving:
             return
@@ -138,7 +139,7 @@ class Records:
             self._election.close()
 
 
-def records_of(run: Any) -> Optional[Records]:
+def records_of(run: Any) -> Records | None:
     """None if `run` stores nothing. In a forked child, they are those of the child's own view of it."""
     forks.check()
     while getattr(run, "_heir", None) is not None:
@@ -154,9 +155,9 @@ def _has_arrived(values: Mapping[str, Any]) -> bool:
     return all(one.is_there() for one in values.values() if isinstance(one, Arriving))
 
 
-def _read(values: Mapping[str, Any], until: float) -> Dict[str, Any]:
-    numbers: Dict[str, Any] = {}
-    text: Dict[str, str] = {}
+def _read(values: Mapping[str, Any], until: float) -> dict[str, Any]:
+    numbers: dict[str, Any] = {}
+    text: dict[str, str] = {}
     for name, value in values.items():
         number = value.read(until)[0] if isinstance(value, Arriving) else value
         if number is None:

@@ -3,8 +3,9 @@
 import json
 import os
 from bisect import bisect_right
+from collections.abc import Iterator, Mapping
 from math import isnan
-from typing import Any, Dict, Iterator, List, Mapping, Optional, Tuple
+from typing import Any
 
 from ..._base.digest import digest_of
 from ..stored_runs import Json, StoredRun
@@ -17,7 +18,7 @@ def text_of(value: Any) -> str:
     return value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)
 
 
-def parameters(run: StoredRun) -> List[Json]:
+def parameters(run: StoredRun) -> list[Json]:
     """Only the last value of a parameter is stored, so it is the minimum and the maximum too."""
     return [
         {"name": name, **{"value" + kind: text_of(value) for kind in EXTREMES}}
@@ -25,7 +26,7 @@ def parameters(run: StoredRun) -> List[Json]:
     ]
 
 
-def _flattened(values: Mapping[str, Any], prefix: str = "") -> Iterator[Tuple[str, Any]]:
+def _flattened(values: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
     for name, value in values.items():
         if isinstance(value, dict) and value:
             yield from _flattened(value, "%s%s|" % (prefix, name))
@@ -33,7 +34,7 @@ def _flattened(values: Mapping[str, Any], prefix: str = "") -> Iterator[Tuple[st
             yield prefix + name, value
 
 
-def metrics(run: StoredRun, metric: Optional[str]) -> List[Json]:
+def metrics(run: StoredRun, metric: str | None) -> list[Json]:
     known = run.metrics()
     epochs = run.values({name: one for name, one in known.items() if name == "epoch"}).get("epoch")
     starts, numbers = ([], [None]) if epochs is None else (epochs.steps, [None, *epochs.values])
@@ -50,7 +51,7 @@ def metrics(run: StoredRun, metric: Optional[str]) -> List[Json]:
     ]
 
 
-def metric_summaries(run: StoredRun, metric: Optional[str]) -> List[Json]:
+def metric_summaries(run: StoredRun, metric: str | None) -> list[Json]:
     summaries = []
     for name, values, times in _series(run, metric):
         steps = [step for step, value in values.items() if not isnan(value)] or list(values)
@@ -63,13 +64,13 @@ def metric_summaries(run: StoredRun, metric: Optional[str]) -> List[Json]:
     return summaries
 
 
-def _series(run: StoredRun, metric: Optional[str]) -> List[Tuple[str, Dict[int, Any], Dict[int, int]]]:
+def _series(run: StoredRun, metric: str | None) -> list[tuple[str, dict[int, Any], dict[int, int]]]:
     wanted = {name: one for name, one in run.metrics().items() if metric in (None, name)}
     values, times = run.values(wanted), run.times(wanted)
     return [(name, values[name].by_step(), times[name].by_step()) for name in wanted if values[name].steps]
 
 
-def asset_list(run: StoredRun, kind: str) -> List[Json]:
+def asset_list(run: StoredRun, kind: str) -> list[Json]:
     return [
         {
             "fileName": one["name"],

@@ -2,15 +2,16 @@
 
 import os
 import re
+from collections.abc import Sequence
 from contextlib import suppress
-from typing import Any, Dict, List, Optional, Sequence
+from typing import Any
 from urllib.parse import quote
 
 from ..._logger.agent import NO_API_KEY
 from ..shims import missing, say_once
 from .config_files import FILE, entries, write
 
-logged_in: Dict[str, Any] = {}
+logged_in: dict[str, Any] = {}
 """What the script has set, by the name of the variable."""
 
 
@@ -30,7 +31,7 @@ class Config:
     def get(self, name: str, default: Any = None) -> Any:
         return self.get_string(None, name, default)
 
-    def _list(self, name: str) -> List[str]:
+    def _list(self, name: str) -> list[str]:
         found = self[name] or ()
         return [one.strip() for one in (found.split(",") if isinstance(found, str) else found) if one.strip()]
 
@@ -50,7 +51,7 @@ class Config:
 
     def get_int(
         self, user_value: Any, config_name: str, default: Any = None, not_set_value: Any = None
-    ) -> Optional[int]:
+    ) -> int | None:
         found = self.get_string(user_value, config_name, default, not_set_value)
         return None if found is None else int(found)
 
@@ -83,7 +84,7 @@ class Config:
         return missing("comet", "config." + name)
 
 
-def get_config(setting: Optional[str] = None) -> Any:
+def get_config(setting: str | None = None) -> Any:
     """Comet's configuration.
 
     Args:
@@ -114,8 +115,8 @@ class ExperimentConfig:
     def __init__(
         self,
         disabled: bool = False,
-        name: Optional[str] = None,
-        tags: Optional[Sequence[str]] = None,
+        name: str | None = None,
+        tags: Sequence[str] | None = None,
         **more: Any,
     ) -> None:
         self.disabled = disabled
@@ -131,13 +132,13 @@ def _variable_of(name: str) -> str:
     return name.upper().replace(".", "_")
 
 
-def chosen_workspace(given: Any) -> Optional[str]:
+def chosen_workspace(given: Any) -> str | None:
     """`--workspace`, the argument, `login()` or the variable. The backend reads the files itself."""
     sources = (os.environ.get("RANKZERO_WORKSPACE"), given, logged_in.get("COMET_WORKSPACE"))
     return next((str(one) for one in (*sources, os.environ.get("COMET_WORKSPACE")) if one), None)
 
 
-def url_of(workspace: Optional[str], project: Optional[str], key: str) -> str:
+def url_of(workspace: str | None, project: str | None, key: str) -> str:
     """Comet's address of an experiment. Without a `workspace`, it is in the default one of the API key."""
     server = (
         os.environ.get("RANKZERO_COMET_URL") or get_config("comet.url_override") or "https://www.comet.com"

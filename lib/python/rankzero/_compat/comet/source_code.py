@@ -9,7 +9,8 @@ import os
 import sys
 import tokenize
 import warnings
-from typing import Any, Iterable, Iterator, List, Optional, Set
+from collections.abc import Iterable, Iterator
+from typing import Any
 
 from ..._logger.provenance import source_of
 from ..._logger.recorder import PAYLOAD_BYTES_MAX
@@ -42,7 +43,7 @@ def send(records: Records, keys: Iterable[Any]) -> None:
             )
 
 
-def _paths() -> List[str]:
+def _paths() -> list[str]:
     frame: Any = sys._getframe()
     while frame.f_back is not None and frame.f_globals.get("__name__", "").startswith("rankzero."):
         frame = frame.f_back
@@ -51,7 +52,7 @@ def _paths() -> List[str]:
     return list(dict.fromkeys(path for path in paths if path and not path.endswith(".pyc")))
 
 
-def without_keys(source: str, known: Set[str]) -> Optional[str]:
+def without_keys(source: str, known: set[str]) -> str | None:
     """None if the strings that remain still spell much of a key."""
     keys = sorted(known | set(_literal_keys(_parse(source))), key=len, reverse=True)
     for key in keys:
@@ -77,7 +78,7 @@ def _strings(tree: ast.AST) -> Iterator[str]:
 
 def _literal_keys(tree: ast.AST) -> Iterator[str]:
     """The keys of calls that have not run yet. They may be in a variable, or be a sum of strings."""
-    arguments: List[ast.expr] = []
+    arguments: list[ast.expr] = []
     for node in ast.walk(tree):
         if isinstance(node, ast.Call):
             name = getattr(node.func, "attr", None) or getattr(node.func, "id", None)
@@ -97,8 +98,8 @@ def _text_of(node: ast.expr) -> str:
     return node.value if isinstance(node, ast.Constant) and isinstance(node.value, str) else ""
 
 
-def _is_spelled(key: str, strings: Set[str]) -> bool:
-    covered: Set[int] = set()
+def _is_spelled(key: str, strings: set[str]) -> bool:
+    covered: set[int] = set()
     for text in strings:
         if key in text:
             return True

@@ -1,6 +1,6 @@
 """The other ways to create or continue an experiment."""
 
-from typing import Any, Optional
+from typing import Any
 
 from ..shims import environment
 from .experiment import Experiment, get_running_experiment
@@ -13,7 +13,7 @@ class OfflineExperiment(Experiment):
     _offline = True
 
     def __init__(
-        self, project_name: Optional[str] = None, workspace: Optional[str] = None, *rest: Any, **more: Any
+        self, project_name: str | None = None, workspace: str | None = None, *rest: Any, **more: Any
     ) -> None:
         super().__init__(more.pop("api_key", None), project_name, workspace, *rest, **more)
 
@@ -22,7 +22,7 @@ class ExistingExperiment(Experiment):
     """Continues the run with that key, unless another live job holds it."""
 
     def __init__(
-        self, api_key: Optional[str] = None, previous_experiment: Optional[str] = None, *_: Any, **more: Any
+        self, api_key: str | None = None, previous_experiment: str | None = None, *_: Any, **more: Any
     ) -> None:
         key = more.pop("experiment_key", None) or previous_experiment
         off = dict.fromkeys(("parse_args", "log_code", "log_graph"), False)
@@ -36,14 +36,14 @@ class ExistingOfflineExperiment(ExistingExperiment):
 
 
 def start(
-    api_key: Optional[str] = None,
-    workspace: Optional[str] = None,
-    project: Optional[str] = None,
-    project_name: Optional[str] = None,
-    experiment_key: Optional[str] = None,
-    mode: Optional[str] = None,
-    online: Optional[bool] = None,
-    source: Optional[str] = None,
+    api_key: str | None = None,
+    workspace: str | None = None,
+    project: str | None = None,
+    project_name: str | None = None,
+    experiment_key: str | None = None,
+    mode: str | None = None,
+    online: bool | None = None,
+    source: str | None = None,
     experiment_config: Any = None,
 ) -> Experiment:
     """Returns the running experiment, unless it has another key or project, or else starts one.

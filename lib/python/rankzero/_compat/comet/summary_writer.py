@@ -6,7 +6,8 @@ Under `--take comet,tensorboard`, the scalars are rows, so they only get labels.
 import inspect
 import os
 import threading
-from typing import Any, Callable, Dict, Mapping, Optional
+from collections.abc import Callable, Mapping
+from typing import Any
 
 from ..._base.patches import replace
 from ..._media import convert
@@ -18,7 +19,7 @@ Function = Callable[..., Any]
 
 
 class _Call(threading.local):
-    experiment: Optional[Experiment] = None
+    experiment: Experiment | None = None
     """Set while a patched method runs."""
     has_rows = False
 
@@ -57,7 +58,7 @@ def _after(writer: Any, name: str, send: Function) -> None:
     replace(writer, name, method)
 
 
-def _label_rows(run: Any, name: str, tags: Any, step: Optional[int]) -> None:
+def _label_rows(run: Any, name: str, tags: Any, step: int | None) -> None:
     experiment = _call.experiment
     if experiment is not None and run is experiment._run:
         _call.has_rows, labels = True, experiment._sdk
@@ -65,7 +66,7 @@ def _label_rows(run: Any, name: str, tags: Any, step: Optional[int]) -> None:
         labels.declare([name], {**labels.label(experiment.context, step), "name": "_".join(tags)})
 
 
-def _send(experiment: Experiment, prefix: Optional[str], values: Mapping[Any, Any], step: Any) -> None:
+def _send(experiment: Experiment, prefix: str | None, values: Mapping[Any, Any], step: Any) -> None:
     labels = experiment._sdk
     if not _call.has_rows:
         labels.move(step)
@@ -120,7 +121,7 @@ def _image(experiment: Experiment, dataformats: str = "CHW", **arguments: Any) -
     _images(experiment, dataformats=dataformats, **arguments)
 
 
-SENDERS: Dict[str, Function] = {
+SENDERS: dict[str, Function] = {
     "add_scalar": _scalar,
     "add_scalars": _scalars,
     "add_hparams": _hparams,

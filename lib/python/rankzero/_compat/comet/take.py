@@ -4,7 +4,7 @@ import sys
 from importlib import import_module
 from importlib.machinery import ModuleSpec
 from types import ModuleType
-from typing import Any, Optional
+from typing import Any
 
 from ..rewinds import Tracker
 from ..shims import Missing, missing
@@ -29,7 +29,7 @@ def load(name: str, is_beside: bool) -> ModuleType:
 class _Submodules:
     """Finds and loads `comet_ml.*`. No import fails; what is missing warns when it is used."""
 
-    def find_spec(self, name: str, path: Any = None, target: Any = None) -> Optional[ModuleSpec]:
+    def find_spec(self, name: str, path: Any = None, target: Any = None) -> ModuleSpec | None:
         loader: Any = self
         return ModuleSpec(name, loader, is_package=True) if name.startswith("comet_ml.") else None
 

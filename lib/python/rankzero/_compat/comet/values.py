@@ -1,7 +1,8 @@
 """The methods of comet_ml.Experiment that log metrics, parameters and epochs."""
 
 from collections import abc, defaultdict
-from typing import Any, Dict, Iterable, Mapping, Optional
+from collections.abc import Iterable, Mapping
+from typing import Any
 
 from ..._base.fields import fields_of
 from ..._base.values import columns_of, number_of
@@ -17,23 +18,23 @@ from .records import Records, records_of
 class Values(Files):
     def __init__(self) -> None:
         super().__init__()
-        self.params: Dict[str, Any] = {}
-        self.metrics: Dict[str, Any] = {}
-        self._row_epoch: Optional[int] = None
+        self.params: dict[str, Any] = {}
+        self.metrics: dict[str, Any] = {}
+        self._row_epoch: int | None = None
         """The metric `epoch`. Unlike `curr_epoch`, it follows `log_current_epoch()` too."""
-        self._latest: Dict[str, LatestValue] = defaultdict(LatestValue)
-        self._fits: Optional[Fits] = None
-        self._unlogged_epoch: Dict[str, Any] = {}
+        self._latest: dict[str, LatestValue] = defaultdict(LatestValue)
+        self._fits: Fits | None = None
+        self._unlogged_epoch: dict[str, Any] = {}
         """Waits for the next metrics, which give it a step."""
-        self._epoch_step: Optional[int] = None
+        self._epoch_step: int | None = None
 
     @safe
     def log_metric(
         self,
         name: Any,
         value: Any,
-        step: Optional[int] = None,
-        epoch: Optional[int] = None,
+        step: int | None = None,
+        epoch: int | None = None,
         include_context: bool = True,
     ) -> None:
         self._log_values({str(name): value}, None, step, epoch, include_context)
@@ -42,15 +43,15 @@ class Values(Files):
     def log_metrics(
         self,
         dic: Mapping[str, Any],
-        prefix: Optional[str] = None,
-        step: Optional[int] = None,
-        epoch: Optional[int] = None,
+        prefix: str | None = None,
+        step: int | None = None,
+        epoch: int | None = None,
         include_context: bool = True,
     ) -> None:
         self._log_values(dic, prefix, step, epoch, include_context)
 
     def _log_values(
-        self, dic: Mapping[str, Any], prefix: Any, step: Optional[int], epoch: Any, include_context: bool
+        self, dic: Mapping[str, Any], prefix: Any, step: int | None, epoch: Any, include_context: bool
     ) -> None:
         if step is not None:
             self.set_step(step)
@@ -60,7 +61,7 @@ class Values(Files):
         before = "%s_" % context if context else ""
         if prefix:
             before += "%s_" % prefix
-        values: Dict[str, Any] = {}
+        values: dict[str, Any] = {}
         are_floats = True
         for name, value in dic.items():
             if type(value) is not float:
@@ -86,7 +87,7 @@ class Values(Files):
             for name in values:
                 self._fits.last_steps.pop(name, None)
 
-    def _take_text(self, run: Run, values: Dict[str, Any], context: Optional[str]) -> None:
+    def _take_text(self, run: Run, values: dict[str, Any], context: str | None) -> None:
         """Removes the text from `values`. Comet shows it in its tables."""
         text = {name: values.pop(name) for name, value in list(values.items()) if type(value) is str}
         if not text:
@@ -95,7 +96,7 @@ class Values(Files):
         self._sdk.add_points({name[start:]: one for name, one in text.items()}, self._sdk.label(context))
         run._refuse("comet text", text)
 
-    def _note_repeats(self, run: Run, values: Mapping[str, Any], step: Optional[int], exempt: str) -> None:
+    def _note_repeats(self, run: Run, values: Mapping[str, Any], step: int | None, exempt: str) -> None:
         step = getattr(run, "_step", None) if step is None else step
         for name, value in values.items():
             is_repeat = step is not None and name != exempt and self._latest[name].replace(step, value)
@@ -103,15 +104,15 @@ class Values(Files):
                 run._note_repeated(name)
 
     @safe
-    def log_parameter(self, name: Any, value: Any, step: Optional[int] = None) -> None:
+    def log_parameter(self, name: Any, value: Any, step: int | None = None) -> None:
         self.log_parameters({str(name): value}, None, step, False)
 
     @safe
     def log_parameters(
         self,
         parameters: Mapping[str, Any],
-        prefix: Optional[str] = None,
-        step: Optional[int] = None,
+        prefix: str | None = None,
+        step: int | None = None,
         nested_support: bool = True,
     ) -> None:
         self._move_to(step)
@@ -134,11 +135,11 @@ class Values(Files):
             self._sdk.add_params({before + name: one for name, one in others.items()}, self.context)
 
     @safe
-    def set_epoch(self, epoch: Optional[int]) -> None:
+    def set_epoch(self, epoch: int | None) -> None:
         """A change of it is the metric `epoch`, at the step that was set, or that of the next metrics."""
         self._set_epoch(records_of(self._run), epoch)
 
-    def _set_epoch(self, records: Optional[Records], epoch: Any, is_label: bool = True) -> None:
+    def _set_epoch(self, records: Records | None, epoch: Any, is_label: bool = True) -> None:
         if epoch is not None and type(epoch) is not int:
             # Read once, since it may be on a device.
             number = number_of(epoch)[0]
@@ -162,6 +163,6 @@ class Values(Files):
         self._sdk.add_points({"curr_epoch": self._row_epoch}, {"step": None})
 
     @safe
-    def log_epoch_end(self, epoch_cnt: int, step: Optional[int] = None) -> None:
+    def log_epoch_end(self, epoch_cnt: int, step: int | None = None) -> None:
         self._move_to(step)
         self.set_epoch(epoch_cnt)

@@ -8,20 +8,20 @@ import os
 import re
 import time
 from hashlib import sha256
-from typing import Any, Dict, List, Set
+from typing import Any
 
 from ..._base.process import read_facts
 from ..._base.settings import is_switched_off, read_settings
 from ..._rank.supervisor_env import with_supervisor_above
 from ..shims import say_once
 
-Event = Dict[str, Any]
+Event = dict[str, Any]
 
 FOLDER = ".mlflow"
 CLAIMS = ".claims"
 ID = re.compile(r"[\w-]+")
 
-_claimed: Set[str] = set()
+_claimed: set[str] = set()
 
 
 def runs_dir() -> str:
@@ -29,7 +29,7 @@ def runs_dir() -> str:
     return read_settings({}, env, lambda line: None).dir
 
 
-def stored_ids() -> List[str]:
+def stored_ids() -> list[str]:
     """The IDs of all runs and models that have events."""
     return [name for name in _listed(os.path.join(runs_dir(), FOLDER)) if ID.fullmatch(name)]
 
@@ -57,7 +57,7 @@ class EventLog:
 
     def __init__(self, key: str) -> None:
         self._folder = os.path.join(runs_dir(), FOLDER, key if ID.fullmatch(key) else ".invalid")
-        self._offsets: Dict[str, int] = {}
+        self._offsets: dict[str, int] = {}
         """Bytes of each file that were read or written already."""
         self._pid = 0
         self._file = ""
@@ -81,12 +81,12 @@ class EventLog:
             say_once("mlflow", os.path.dirname(self._folder), why % error.strerror)
         return event
 
-    def unread(self) -> List[Event]:
+    def unread(self) -> list[Event]:
         """What other processes have appended since the last call, oldest first."""
         events = [event for name in _listed(self._folder) for event in self._unread_of(name)]
         return sorted(events, key=lambda event: event["time"])
 
-    def _unread_of(self, name: str) -> List[Event]:
+    def _unread_of(self, name: str) -> list[Event]:
         offset = self._offsets.get(name, 0)
         try:
             with open(os.path.join(self._folder, name), "rb") as file:
@@ -101,7 +101,7 @@ class EventLog:
         return events
 
 
-def _listed(folder: str) -> List[str]:
+def _listed(folder: str) -> list[str]:
     try:
         return sorted(os.listdir(folder))
     except OSError:

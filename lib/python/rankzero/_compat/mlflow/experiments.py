@@ -7,8 +7,9 @@ for all others that use the directory, such as the other ranks, before and after
 import json
 import os
 import time
+from collections.abc import Iterator, Sequence
 from tempfile import NamedTemporaryFile
-from typing import Any, Dict, Iterator, NamedTuple, Optional, Sequence
+from typing import Any, NamedTuple
 
 from mlflow.entities import Experiment, ExperimentTag, LifecycleStage, ViewType
 from mlflow.exceptions import MlflowException
@@ -27,7 +28,7 @@ class Found(NamedTuple):
     """What is known of an experiment."""
 
     name: str
-    tags: Dict[str, str]
+    tags: dict[str, str]
     created: int
 
 
@@ -36,11 +37,11 @@ class Experiments:
 
     def __init__(self) -> None:
         super().__init__()
-        self._experiments: Dict[str, Found] = {"0": Found(DEFAULT, {}, now())}
+        self._experiments: dict[str, Found] = {"0": Found(DEFAULT, {}, now())}
         """Those that this process has heard of."""
 
     def create_experiment(
-        self, name: str, artifact_location: Optional[str] = None, tags: Optional[Sequence[Any]] = None
+        self, name: str, artifact_location: str | None = None, tags: Sequence[Any] | None = None
     ) -> str:
         """Ranks create it at the same time: only who knows of it already is refused."""
         key = experiment_id_of(name)
@@ -58,7 +59,7 @@ class Experiments:
             )
         return _entity(str(experiment_id), found)
 
-    def get_experiment_by_name(self, experiment_name: str) -> Optional[Experiment]:
+    def get_experiment_by_name(self, experiment_name: str) -> Experiment | None:
         """None: nobody has created it, and no run has such a project."""
         key = experiment_id_of(experiment_name)
         found = self._find(key)
@@ -68,9 +69,9 @@ class Experiments:
         self,
         view_type: Any = ViewType.ACTIVE_ONLY,
         max_results: int = 1000,
-        filter_string: Optional[str] = None,
+        filter_string: str | None = None,
         order_by: Any = None,
-        page_token: Optional[str] = None,
+        page_token: str | None = None,
     ) -> Any:
         from mlflow.utils.search_utils import SearchExperimentsUtils as Utils
 
@@ -91,7 +92,7 @@ class Experiments:
         left = {name: value for name, value in found.tags.items() if name != key}
         self._keep(str(experiment_id), found._replace(tags=left))
 
-    def _find(self, key: str) -> Optional[Found]:
+    def _find(self, key: str) -> Found | None:
         found = self._experiments.get(key) or _read(key) or _of_runs().get(key)
         if found is not None:
             self._experiments[key] = found
@@ -126,7 +127,7 @@ def _kept() -> Iterator[str]:
         return iter(())
 
 
-def _read(key: str) -> Optional[Found]:
+def _read(key: str) -> Found | None:
     try:
         with open(os.path.join(_folder(), key)) as file:
             return Found(**json.load(file))
@@ -134,7 +135,7 @@ def _read(key: str) -> Optional[Found]:
         return None
 
 
-def _of_runs() -> Dict[str, Found]:
+def _of_runs() -> dict[str, Found]:
     """Each project of the directory is one, whoever logged its runs."""
     return {
         experiment_id_of(run["project"]): Found(run["project"], {}, run["startedAt"])

@@ -1,7 +1,7 @@
 """Logged models of MLflow 3. A record describes each, and its files are assets of a run."""
 
 import uuid
-from typing import Any, Dict, List, Optional
+from typing import Any
 
 from mlflow.entities import Metric
 from mlflow.store.entities.paged_list import PagedList
@@ -25,11 +25,11 @@ class Models:
     def create_logged_model(
         self,
         experiment_id: str,
-        name: Optional[str] = None,
-        source_run_id: Optional[str] = None,
-        tags: Optional[List[Any]] = None,
-        params: Optional[List[Any]] = None,
-        model_type: Optional[str] = None,
+        name: str | None = None,
+        source_run_id: str | None = None,
+        tags: list[Any] | None = None,
+        params: list[Any] | None = None,
+        model_type: str | None = None,
     ) -> Any:
         record = record_of(MODEL_PREFIX + uuid.uuid4().hex)
         info = {
@@ -61,11 +61,11 @@ class Models:
         _existing(model_id).write("info", info={"status": status.value, "last_updated_timestamp": now()})
         return self.get_logged_model(model_id)
 
-    def log_logged_model_params(self, model_id: str, params: List[Any]) -> None:
+    def log_logged_model_params(self, model_id: str, params: list[Any]) -> None:
         for param in params:
             _existing(model_id).write("params", key=param.key, text=param.value)
 
-    def set_logged_model_tags(self, model_id: str, tags: List[Any]) -> None:
+    def set_logged_model_tags(self, model_id: str, tags: list[Any]) -> None:
         for tag in tags:
             _existing(model_id).write("tags", key=tag.key, text=tag.value)
 
@@ -77,12 +77,12 @@ class Models:
 
     def search_logged_models(
         self,
-        experiment_ids: List[str],
-        filter_string: Optional[str] = None,
+        experiment_ids: list[str],
+        filter_string: str | None = None,
         datasets: Any = None,
-        max_results: Optional[int] = None,
+        max_results: int | None = None,
         order_by: Any = None,
-        page_token: Optional[str] = None,
+        page_token: str | None = None,
     ) -> Any:
         from mlflow.utils.search_utils import SearchLoggedModelsUtils as Utils  # MLflow 2 has none.
 
@@ -95,14 +95,14 @@ class Models:
         ordered = Utils.sort(Utils.filter_logged_models(models, filter_string, datasets), order_by)
         return PagedList(*Utils.paginate(ordered, page_token, max_results or PAGE_SIZE))
 
-    def log_outputs(self, run_id: str, models: List[Any]) -> None:
+    def log_outputs(self, run_id: str, models: list[Any]) -> None:
         """The model names its run already."""
 
 
 def score_model(run_id: str, metric: Any) -> None:
     """Attaches a metric to the model that it names."""
     names = ("key", "timestamp", "step", "model_id", "dataset_name", "dataset_digest")
-    fields: Dict[str, Any] = {name: getattr(metric, name) for name in names}
+    fields: dict[str, Any] = {name: getattr(metric, name) for name in names}
     fields.update(value=float(metric.value), run_id=run_id)
     record_of(metric.model_id).write("score", metric=fields)
 

@@ -6,15 +6,15 @@ because the run's copy is the one from which secrets are removed.
 
 import os
 import threading
-from typing import Any, Dict, List, NamedTuple, Optional, Set, Tuple, Union
+from typing import Any, NamedTuple
 
 from .events import Event, EventLog, stored_ids
 from .series import Point, Repeats
 
-Place = Tuple[str, str]
+Place = tuple[str, str]
 """The ID of a rankzero run, and a name in it."""
 
-Source = Union[int, str]
+Source = int | str
 """Who logged a series: a rank, or the instance of a pool process."""
 
 MODEL_PREFIX = "m-"
@@ -23,40 +23,40 @@ MODEL_PREFIX = "m-"
 class Value(NamedTuple):
     """A parameter or tag. A deleted tag has neither field."""
 
-    place: Optional[Place]
-    text: Optional[str]
+    place: Place | None
+    text: str | None
 
 
 class Record:
     def __init__(self, key: str) -> None:
         self.id = key
-        self.info: Dict[str, Any] = {}
+        self.info: dict[str, Any] = {}
         """Arguments of `RunInfo`, or of `LoggedModel` for a model."""
-        self.values: Dict[str, Dict[str, Value]] = {"params": {}, "tags": {}}
-        self.places: Set[Tuple[str, Place]] = set()
+        self.values: dict[str, dict[str, Value]] = {"params": {}, "tags": {}}
+        self.places: set[tuple[str, Place]] = set()
         """Every place that was ever written to, with its kind."""
-        self.metrics: Dict[str, List[Place]] = {}
-        self.prefixes: Dict[str, str] = {}
+        self.metrics: dict[str, list[Place]] = {}
+        self.prefixes: dict[str, str] = {}
         """For each rankzero run that has data of this one, what its names start with."""
         self.owned_run = ""
         """The last of those that a rank has logged it to."""
-        self.owners: List[Dict[str, Any]] = []
+        self.owners: list[dict[str, Any]] = []
         """The processes of those ranks."""
-        self.pool: Set[str] = set()
+        self.pool: set[str] = set()
         """The instances of the processes that have opened it by its ID while it was live."""
-        self.continuations: List[str] = []
+        self.continuations: list[str] = []
         """Rankzero runs that were started only to continue this one."""
-        self.folders: Dict[str, str] = {}
+        self.folders: dict[str, str] = {}
         """For each later rankzero run that has files of this one, their folder."""
-        self.final: Dict[str, Point] = {}
+        self.final: dict[str, Point] = {}
         """The latest metrics when a single rank ended the run. The status of a live run has them later."""
-        self.scores: List[Dict[str, Any]] = []
+        self.scores: list[dict[str, Any]] = []
         """The metrics of a model, as arguments of `Metric`."""
-        self._repeats: Dict[Place, Dict[Source, Repeats]] = {}
-        self._times: Dict[Tuple[str, str], int] = {}
+        self._repeats: dict[Place, dict[Source, Repeats]] = {}
+        self._times: dict[tuple[str, str], int] = {}
         self._log = EventLog(key)
 
-    def write(self, kind: str, known: Optional[str] = None, **fields: Any) -> None:
+    def write(self, kind: str, known: str | None = None, **fields: Any) -> None:
         """Stores and applies an event. `known` is text that only this process remembers."""
         with lock():
             event = self._log.append({"is": kind, **fields})
@@ -68,7 +68,7 @@ class Record:
                 self._apply(event, is_own=False)
         return self
 
-    def repeats(self, place: Place, rank: Optional[Source] = None) -> Repeats:
+    def repeats(self, place: Place, rank: Source | None = None) -> Repeats:
         """Those of `rank`, by default of the lowest rank that has any."""
         by_rank = self._repeats.get(place, {})
         if rank is None:
@@ -116,14 +116,14 @@ class Record:
             self.owners = [*(self.owners if event["run"] == self.owned_run else []), event["owner"]]
             self.owned_run = event["run"]
 
-    def _is_newest(self, what: Tuple[str, str], event: Event, is_own: bool) -> bool:
+    def _is_newest(self, what: tuple[str, str], event: Event, is_own: bool) -> bool:
         if not is_own and event["time"] < self._times.get(what, 0):
             return False
         self._times[what] = event["time"]
         return True
 
 
-_records: Dict[str, Record] = {}
+_records: dict[str, Record] = {}
 _lock = threading.RLock()
 
 
@@ -149,7 +149,7 @@ def record_of(key: str) -> Record:
         return _records[key].refresh()
 
 
-def all_records(of_models: bool = False) -> List[Record]:
+def all_records(of_models: bool = False) -> list[Record]:
     with lock():
         keys = dict.fromkeys([*stored_ids(), *_records])
     return [record_of(key) for key in keys if key.startswith(MODEL_PREFIX) == of_models]

@@ -3,7 +3,7 @@
 Without it, `log_model(registered_model_name=...)` would raise at the end of training.
 """
 
-from typing import Any, Optional
+from typing import Any
 
 from mlflow.entities.model_registry import ModelVersion, RegisteredModel
 from mlflow.store.model_registry.abstract_store import AbstractStore
@@ -16,7 +16,7 @@ from .unsupported import complete
 class Registry(AbstractStore):  # type: ignore[misc]
     """See mlflow.store.model_registry.abstract_store.AbstractStore."""
 
-    def __init__(self, store_uri: Optional[str] = None, tracking_uri: Optional[str] = None) -> None:
+    def __init__(self, store_uri: str | None = None, tracking_uri: str | None = None) -> None:
         super().__init__()
 
     def create_registered_model(self, name: str, *_: Any, **__: Any) -> RegisteredModel:

@@ -1,10 +1,11 @@
 """Reads runs as MLflow entities, from their records and from the rankzero runs that have their data."""
 
 import uuid
+from collections.abc import Mapping
 from hashlib import sha256
 from inspect import signature
 from time import monotonic, sleep, time
-from typing import Any, Dict, List, Mapping, Optional, Set, Tuple
+from typing import Any
 
 from mlflow.entities import LifecycleStage, Metric, Param, Run, RunData, RunInfo, RunInputs, RunTag
 
@@ -22,7 +23,7 @@ STATUS_POLL_S = 0.2
 STATUSES = {"finished": "FINISHED", "failed": "FAILED", None: "RUNNING"}
 SECTIONS = {"params": "params", "tags": "others"}
 
-Summary = Dict[str, Any]
+Summary = dict[str, Any]
 
 
 def experiment_id_of(project: str) -> str:
@@ -37,7 +38,7 @@ def id_of(run: OurRun) -> str:
     return uuid.uuid4().hex if run.id is None else run.id.replace(".", "_")
 
 
-def known_runs() -> Dict[str, Summary]:
+def known_runs() -> dict[str, Summary]:
     """The readable runs of the directory, by their MLflow ID."""
     try:
         runs = list_runs(None)
@@ -50,17 +51,17 @@ class Snapshot:
     """The directory of runs at one moment. It is read only if an answer needs it."""
 
     def __init__(self) -> None:
-        self._runs: Optional[Dict[str, Summary]] = None
-        self._last: Dict[str, Dict[str, Point]] = {}
-        self._taken: Optional[Set[Tuple[str, Place]]] = None
+        self._runs: dict[str, Summary] | None = None
+        self._last: dict[str, dict[str, Point]] = {}
+        self._taken: set[tuple[str, Place]] | None = None
 
     @property
-    def runs(self) -> Dict[str, Summary]:
+    def runs(self) -> dict[str, Summary]:
         if self._runs is None:
             self._runs = known_runs()
         return self._runs
 
-    def await_ends(self, records: List[Record]) -> None:
+    def await_ends(self, records: list[Record]) -> None:
         """A sweep reads its trials as soon as their processes have ended them, before the status has them."""
         until = monotonic() + SETTLE_S
         recent = [one for one in records if 0 <= time() - (one.info.get("end_time") or 0) / 1000 < SETTLE_S]
@@ -75,7 +76,7 @@ class Snapshot:
             if kind in SECTIONS or (kind == "metrics" and not record.final)
         )
 
-    def info(self, record: Record) -> Dict[str, Any]:
+    def info(self, record: Record) -> dict[str, Any]:
         """The arguments of `RunInfo` for a run that another process logs."""
         info = {**blank_info(record.id), **record.info}
         run = self.runs.get(record.id)
@@ -90,7 +91,7 @@ class Snapshot:
             info["end_time"] = host["endedAt"] or host["startedAt"]
         return info
 
-    def entity(self, record: Record, own: Optional[Mapping[str, Metric]] = None, is_new: bool = False) -> Run:
+    def entity(self, record: Record, own: Mapping[str, Metric] | None = None, is_new: bool = False) -> Run:
         """`own`: the latest metrics that this process logged. `is_new`: this process created the run."""
         info = {**blank_info(record.id), **record.info} if is_new else self.info(record)
         places = dict(record.metrics)
@@ -112,23 +113,23 @@ class Snapshot:
         # MLflow 3.0 reads the datasets of a run without asking whether there are any.
         return Run(info_of(**info), data, RunInputs(dataset_inputs=[]))
 
-    def texts(self, record: Record, kind: str, is_new: bool) -> Dict[str, str]:
+    def texts(self, record: Record, kind: str, is_new: bool) -> dict[str, str]:
         places = {} if is_new else self._unrecorded(record, kind)
         texts = {key: self._text(kind, place) for key, place in places.items()}
         for key, (place, text) in list(record.values[kind].items()):
             texts[key] = self._text(kind, place) if text is None and place is not None else text
         return {key: text for key, text in texts.items() if text is not None}
 
-    def _text(self, kind: str, place: Place) -> Optional[str]:
+    def _text(self, kind: str, place: Place) -> str | None:
         values = self._section(place[0], kind)
         is_absent = place[1] not in values or (kind == "tags" and values[place[1]] is None)
         return None if is_absent else str(values[place[1]])
 
-    def _latest(self, record: Record, places: List[Place]) -> Optional[Point]:
+    def _latest(self, record: Record, places: list[Place]) -> Point | None:
         each = [record.repeats(at).last(self._section(at[0], "metrics").get(at[1])) for at in places]
         return max(filter(None, reversed(each)), key=lambda point: point[0], default=None)
 
-    def _section(self, run_id: str, kind: str) -> Dict[str, Any]:
+    def _section(self, run_id: str, kind: str) -> dict[str, Any]:
         run = self.runs.get(run_id, {})
         if kind != "metrics":
             return run.get(SECTIONS[kind]) or {}
@@ -137,7 +138,7 @@ class Snapshot:
             self._last[run_id] = {one["metric"]: (one["step"], float(one["value"])) for one in found}
         return self._last[run_id]
 
-    def _unrecorded(self, record: Record, kind: str) -> Dict[str, Place]:
+    def _unrecorded(self, record: Record, kind: str) -> dict[str, Place]:
         """What the rankzero run of the same ID has from another API, or from a version without records."""
         if self._taken is None:
             self._taken = _taken()
@@ -145,7 +146,7 @@ class Snapshot:
         return {place[1]: place for place in places if (kind, place) not in self._taken}
 
 
-def blank_info(run_id: str) -> Dict[str, Any]:
+def blank_info(run_id: str) -> dict[str, Any]:
     return {
         "run_id": run_id,
         "experiment_id": "0",
@@ -165,7 +166,7 @@ def info_of(**facts: Any) -> RunInfo:
     return RunInfo(**older, **facts)
 
 
-def history_of(record: Record, key: str) -> List[Point]:
+def history_of(record: Record, key: str) -> list[Point]:
     """All values of a metric, sorted by step. Those of ranks are merged, and those of a pool are not."""
     places = record.metrics.get(key, [])
     # A part has no run of its own, and a run that MLflow did not create may have unrecorded values.
@@ -181,16 +182,16 @@ def host_of(run_id: str) -> str:
     return "-".join(run_id.split("-")[:3])
 
 
-def _taken() -> Set[Tuple[str, Place]]:
+def _taken() -> set[tuple[str, Place]]:
     return {place for record in all_records() for place in list(record.places)}
 
 
-def _history_at(record: Record, place: Place) -> List[Point]:
+def _history_at(record: Record, place: Place) -> list[Point]:
     if not record.pool:
         return record.repeats(place).history(_stored(place))
     run, name = place
-    pool: Dict[str, List[Point]] = {instance: [] for instance in sorted(record.pool)}
-    ranks: Dict[int, List[float]] = {}
+    pool: dict[str, list[Point]] = {instance: [] for instance in sorted(record.pool)}
+    ranks: dict[int, list[float]] = {}
     for point in ask_table(["--what", "points", "--metric=%s" % name, "--", run.replace("_", ".")]):
         if point["metric"] != name or point["superseded"] or point["rejected"]:
             continue
@@ -204,7 +205,7 @@ def _history_at(record: Record, place: Place) -> List[Point]:
     return points
 
 
-def _stored(place: Place) -> List[Point]:
+def _stored(place: Place) -> list[Point]:
     run, name = place
     rows = ask_table(["--what", "rows", "--metric=%s" % name, "--", run.replace("_", ".")])
     found = (row for row in rows if row["metric"] == name and row["value"] is not None)

@@ -7,14 +7,14 @@ its original step.
 
 from array import array
 from bisect import bisect_left
-from typing import Callable, Iterable, List, Optional, Set, Tuple
+from collections.abc import Callable, Iterable
 
 from ..._base.limits import STEP_MAX
 from ..._logger.marks import NumberedStep
 from ..repeats import LatestValue
 from .events import Event
 
-Point = Tuple[int, float]
+Point = tuple[int, float]
 """A step and a value."""
 
 
@@ -22,11 +22,11 @@ class Repeats:
     """How a stored series differs from what MLflow was given."""
 
     def __init__(self) -> None:
-        self.numbered: Set[int] = set()
+        self.numbered: set[int] = set()
         """Stored steps whose value belongs to step 0."""
-        self.kept: List[Tuple[int, int, float]] = []
+        self.kept: list[tuple[int, int, float]] = []
         """Values that are not in the run: their step, the step that they were stored at, and the value."""
-        self.latest: Optional[Point] = None
+        self.latest: Point | None = None
         """The value of the highest step, if numbered values are stored after it."""
 
     def apply(self, event: Event) -> None:
@@ -39,7 +39,7 @@ class Repeats:
             self.kept.append((0 if step in self.numbered else step, step, event["value"]))
             self.numbered.discard(step)
 
-    def history(self, stored: Iterable[Point]) -> List[Point]:
+    def history(self, stored: Iterable[Point]) -> list[Point]:
         """All values, by step and then in the order in which they were logged."""
         points = self.kept + [(0 if step in self.numbered else step, step, value) for step, value in stored]
         # Step 0 is written again only after the numbering has stopped.
@@ -47,7 +47,7 @@ class Repeats:
             points[at] = (0, STEP_MAX, points[at][2])
         return [(step, value) for step, _, value in sorted(points, key=lambda point: point[:2])]
 
-    def last(self, stored: Optional[Point]) -> Optional[Point]:
+    def last(self, stored: Point | None) -> Point | None:
         """The latest value as MLflow defines it, given the one at the highest stored step."""
         if stored is None:
             return self.history([])[-1] if self.kept else None
@@ -70,7 +70,7 @@ class Series:
         self._note = note
         self.latest = LatestValue()
 
-    def place(self, step: int, value: float) -> Optional[int]:
+    def place(self, step: int, value: float) -> int | None:
         """Returns the step at which to store the value, or None if a run has no such step."""
         if not 0 <= step <= STEP_MAX:
             self._note({"how": "kept", "step": step, "value": value})

@@ -1,7 +1,8 @@
 """Processes that log to the live MLflow run of another process. They join its rankzero run as a pool."""
 
 import os
-from typing import Any, Dict, Mapping, Optional
+from collections.abc import Mapping
+from typing import Any
 
 from ..._base.process import host_name, pid_namespace
 from ..._logger import start
@@ -11,12 +12,12 @@ from .events import runs_dir
 from .record import Record
 
 
-def this_process() -> Dict[str, Any]:
+def this_process() -> dict[str, Any]:
     """What another process needs to tell whether this one is alive."""
     return {"pid": os.getpid(), "space": "%s %s" % (host_name(), pid_namespace())}
 
 
-def pool_options(record: Record) -> Optional[Dict[str, Any]]:
+def pool_options(record: Record) -> dict[str, Any] | None:
     """The arguments of `init()` with which this process joins as a pool, or None if the run is its own."""
     me = this_process()
     if not record.owners or me in record.owners:

@@ -4,8 +4,9 @@ A write is dropped. A search finds nothing, and a look-up raises MLflow's error 
 an empty store; a made-up result would change what the caller does next.
 """
 
+from collections.abc import Callable
 from inspect import getmembers, isfunction, unwrap
-from typing import Any, Callable, Type
+from typing import Any
 
 from mlflow.exceptions import MlflowException
 from mlflow.protos.databricks_pb2 import RESOURCE_DOES_NOT_EXIST
@@ -26,7 +27,7 @@ def not_found(what: str) -> MlflowException:
     return MlflowException("%s was not found in the rankzero runs directory." % what, RESOURCE_DOES_NOT_EXIST)
 
 
-def complete(store: Type[Any]) -> None:
+def complete(store: type[Any]) -> None:
     """Replaces every method that the installed MLflow leaves to its stores and that `store` lacks."""
     for name, method in getmembers(store, isfunction):
         code = unwrap(method).__code__

@@ -6,9 +6,10 @@ runs in the same order.
 """
 
 import os
+from collections.abc import Iterable
 from itertools import count
 from math import isfinite
-from typing import Any, Dict, Iterable, Optional, Tuple
+from typing import Any
 
 from mlflow.entities import Metric
 
@@ -39,12 +40,12 @@ class Host:
         self.pid = os.getpid()
         self.pool = self.run._journal.instance if is_pool and isinstance(self.run, WorkerRun) else None
         """The instance of this process, if it has joined the run of another one as a pool."""
-        self.failure: Optional[BaseException] = None
+        self.failure: BaseException | None = None
         """Why the outermost MLflow run failed. The run ends with it when no part is running."""
-        self.series: Dict[Tuple[str, str], Tuple[str, Series]] = {}
+        self.series: dict[tuple[str, str], tuple[str, Series]] = {}
         """By MLflow run and key, the stored name of a metric and its series."""
-        self._owners: Dict[Tuple[str, str], Tuple[str, str]] = {}
-        self._next: Dict[Tuple[str, str], int] = {}
+        self._owners: dict[tuple[str, str], tuple[str, str]] = {}
+        self._next: dict[tuple[str, str], int] = {}
         if isinstance(self.run, WorkerRun):
             self.run._step_facts.keep_repeats()
 
@@ -79,8 +80,8 @@ class Writer:
         self.record = record
         self.is_running = False
         """For this process. The record has the status that any rank set last."""
-        self.latest: Dict[str, Metric] = {}
-        self.read: Optional[int] = None
+        self.latest: dict[str, Metric] = {}
+        self.read: int | None = None
         """The timestamp of metrics that were read back."""
         self.join(host, prefix)
 
@@ -90,7 +91,7 @@ class Writer:
         self.record.write("joined", run=host.id, prefix=prefix, **who)
 
     def log_metrics(self, metrics: Iterable[Metric]) -> None:
-        values: Dict[str, float] = {}
+        values: dict[str, float] = {}
         current = 0
         for metric in metrics:
             name, series = self._series_of(metric.key)
@@ -159,7 +160,7 @@ class Writer:
     def _place(self, kind: str, key: str) -> Place:
         return self.host.id, self.host.name_for(kind, self.record.id, self.prefix, key)
 
-    def _series_of(self, key: str) -> Tuple[str, Series]:
+    def _series_of(self, key: str) -> tuple[str, Series]:
         found = self.host.series.get((self.record.id, key))
         if found is not None:
             return found

@@ -8,14 +8,14 @@ import os
 import platform
 import re
 from pathlib import PurePath
-from typing import Any, Dict, List, Optional, Tuple
+from typing import Any
 
 from ..._base.messages import say_once
 from ...types import Run
 from ..repeats import LatestValue
 from .restarts import RestartCheck
 
-Source = Tuple[str, ...]
+Source = tuple[str, ...]
 """The kind of a value and its tag, which `add_scalars` gives in two parts."""
 
 
@@ -42,10 +42,10 @@ class Series:
 class Directory:
     def __init__(self, prefix: str) -> None:
         self.prefix = prefix
-        self.series: Dict[Source, Series] = {}
-        self.purge_step: Optional[int] = None
+        self.series: dict[Source, Series] = {}
+        self.purge_step: int | None = None
         """The `purge_step` of its latest writer."""
-        self.restart_check: Optional[RestartCheck] = None
+        self.restart_check: RestartCheck | None = None
 
 
 class Directories:
@@ -53,9 +53,9 @@ class Directories:
 
     def __init__(self, run: Run) -> None:
         self.run = run
-        self.by_path: Dict[str, Directory] = {}
-        self._owners: Dict[Tuple[str, str], Series] = {}
-        self._trials: Dict[str, Tuple[Directory, Dict[str, Any]]] = {}
+        self.by_path: dict[str, Directory] = {}
+        self._owners: dict[tuple[str, str], Series] = {}
+        self._trials: dict[str, tuple[Directory, dict[str, Any]]] = {}
 
     def open(self, path: str) -> Directory:
         known = self.by_path.get(path)
@@ -72,7 +72,7 @@ class Directories:
             say_once("tensorboard", wanted, "two tags have this name, so one is stored as '%s'" % series.name)
         return directory.series.setdefault(source, series)
 
-    def trial_prefix(self, directory: Directory, params: Dict[str, Any]) -> str:
+    def trial_prefix(self, directory: Directory, params: dict[str, Any]) -> str:
         """The first prefix under which `params` replace no different hyperparameter."""
         prefix, count = "", 1
         while True:
@@ -112,7 +112,7 @@ def create(directory: Any) -> None:
         say_once("tensorboard", str(directory), "the log directory cannot be created (%s)" % error)
 
 
-def _parts(path: str) -> List[str]:
+def _parts(path: str) -> list[str]:
     """Without the time and host in the name of a default directory, since they differ between ranks."""
     *parents, name = PurePath(path).parts
     generated = r"^\w+\d\d_\d\d-\d\d-\d\d_%s[-_ ]*" % re.escape(platform.node())

@@ -2,7 +2,7 @@
 
 import importlib
 import struct
-from typing import Any, Dict, Optional
+from typing import Any
 
 from .log import Log, unsupported
 
@@ -13,7 +13,7 @@ PACKED = {1: "<f", 2: "<d", 3: "<i", 9: "<q"}
 TEXT_SUFFIX = "/text_summary"
 
 
-def record(log: Log, event: Any, step: Optional[int], hparams_module: str) -> None:
+def record(log: Log, event: Any, step: int | None, hparams_module: str) -> None:
     """`step` is None if the script gave none. `hparams_module` has the library's `HParamsPluginData`."""
     kind = event.WhichOneof("what")
     if kind == "summary":
@@ -28,7 +28,7 @@ def record(log: Log, event: Any, step: Optional[int], hparams_module: str) -> No
         unsupported(kind)
 
 
-def _record_value(log: Log, value: Any, step: Optional[int], hparams_module: str) -> None:
+def _record_value(log: Log, value: Any, step: int | None, hparams_module: str) -> None:
     kind, tag, plugin = value.WhichOneof("value"), value.tag, value.metadata.plugin_data.plugin_name
     if kind == "simple_value":
         log.scalar(tag, value.simple_value, step)
@@ -62,7 +62,7 @@ def _number(tensor: Any) -> Any:
     return number
 
 
-def _params(values: Any) -> Dict[str, Any]:
+def _params(values: Any) -> dict[str, Any]:
     params = {}
     for name in sorted(values):
         kind = values[name].WhichOneof("kind")

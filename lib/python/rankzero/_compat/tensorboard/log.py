@@ -1,7 +1,8 @@
 """What one TensorBoard writer records in the run. The tap and the stand-in are front ends of this class."""
 
 import os
-from typing import Any, Callable, List, Mapping, Optional, Tuple
+from collections.abc import Callable, Mapping
+from typing import Any
 
 from ..._base import active_run
 from ..._base.messages import say_once
@@ -18,11 +19,11 @@ from .restarts import RestartCheck
 OTHER_AXIS = " vs "
 """Megatron-LM logs `lm loss` by iteration and `lm loss vs samples` by sample, which is no step of the run."""
 
-scalar_observers: List[Callable[[Run, str, Source, Optional[int]], None]] = []
+scalar_observers: list[Callable[[Run, str, Source, int | None], None]] = []
 """Called before a scalar is logged, with its run, its name there, its tags and its step."""
 
-_directories: Optional[Directories] = None
-_waiting: List["Log"] = []
+_directories: Directories | None = None
+_waiting: list["Log"] = []
 """Writers that were created before the run. Their order decides the prefixes of their metrics."""
 
 
@@ -31,8 +32,8 @@ class Log:
 
     def __init__(self, directory: Any) -> None:
         self._path = normalize(directory)
-        self._place: Optional[Tuple[Directories, Directory]] = None
-        self._purge_step: Optional[int] = None
+        self._place: tuple[Directories, Directory] | None = None
+        self._purge_step: int | None = None
         self._skips_purge: Callable[[int], bool] = lambda _: False
 
     def __reduce__(self) -> Any:
@@ -46,7 +47,7 @@ class Log:
         else:
             self.open()
 
-    def open(self) -> Tuple[Directories, Directory]:
+    def open(self) -> tuple[Directories, Directory]:
         """A writer that outlives its run continues in the next one, once the script has started that."""
         global _directories
         if _waiting:
@@ -122,7 +123,7 @@ class Log:
             run._note_repeated(series.name)
 
     def buckets(
-        self, tag: str, bounds: Tuple[Any, Any], sums: Tuple[Any, Any], limits: Any, counts: Any, step: Any
+        self, tag: str, bounds: tuple[Any, Any], sums: tuple[Any, Any], limits: Any, counts: Any, step: Any
     ) -> None:
         """TensorBoard has the upper limit of each bucket, and the outer ones may lie far beyond `bounds`."""
         try:
@@ -141,7 +142,7 @@ class Log:
         directories, directory = self.open()
         directories.run.text("%s%s: %s" % (directory.prefix, tag, text))
 
-    def hparams(self, params: Mapping[str, Any], metrics: Optional[Mapping[str, Any]], step: Any) -> None:
+    def hparams(self, params: Mapping[str, Any], metrics: Mapping[str, Any] | None, step: Any) -> None:
         directories, directory = self.open()
         run, prefix = directories.run, directories.trial_prefix(directory, plain(dict(params)))
         run.params({"%s%s" % (prefix, name): value for name, value in params.items()})
@@ -164,7 +165,7 @@ class Log:
         if isinstance(run, WorkerRun) and before is not None:
             run._step, run._named_step = before
 
-    def _note(self, run: Run, series: Series, step: Optional[int], value: Any) -> None:
+    def _note(self, run: Run, series: Series, step: int | None, value: Any) -> None:
         taken = _stored_step(run, step)
         if taken >= 0 and series.latest.replace(taken, value) and not is_timer(series.name):
             run._note_repeated(series.name)
@@ -172,7 +173,7 @@ class Log:
         if check and step is not None:
             check.note(series.name, step)
 
-    def _find(self, source: Source) -> Tuple[Run, Series]:
+    def _find(self, source: Source) -> tuple[Run, Series]:
         directories, directory = self.open()
         return directories.run, directory.series.get(source) or directories.series(directory, source)
 
@@ -187,15 +188,15 @@ def _has_ended(run: Run) -> bool:
     return run is not start.current() and run._state() in ("ended", "nothing is recorded")
 
 
-def _observe(run: Run, series: Series, tags: Source, step: Optional[int]) -> None:
+def _observe(run: Run, series: Series, tags: Source, step: int | None) -> None:
     for observer in scalar_observers:
         observer(run, series.name, tags, step)
 
 
-def _stored_step(run: Run, step: Optional[int]) -> int:
+def _stored_step(run: Run, step: int | None) -> int:
     return getattr(run, "_step", -1) if step is None else step
 
 
-def _whole(step: Any) -> Optional[int]:
+def _whole(step: Any) -> int | None:
     """Like TensorBoard, accepts tensors and truncates fractions."""
     return None if step is None else int(step)

@@ -7,7 +7,7 @@ began, and which run wrote it last.
 import json
 import os
 from contextlib import suppress
-from typing import Any, Dict, Optional
+from typing import Any
 
 from ..._base.bounded_io import answers
 from ..._base.digest import digest_of
@@ -24,9 +24,9 @@ class RestartCheck:
         self._directory = directory
         name = "logdir-%s.json" % digest_of("logdir", directory)[:32]
         self._path = os.path.join(run._dir, ".resume-%d" % os.getuid(), name)
-        self._tags: Optional[Dict[str, Dict[str, Any]]] = None
-        self._first_steps: Dict[str, int] = {}
-        self._earlier_steps: Dict[str, int] = {}
+        self._tags: dict[str, dict[str, Any]] | None = None
+        self._first_steps: dict[str, int] = {}
+        self._earlier_steps: dict[str, int] = {}
         """Where an earlier run began each tag that has only one step in this run so far."""
         self._is_done = False
 
@@ -72,13 +72,13 @@ class RestartCheck:
         )
 
 
-def _read(path: str) -> Dict[str, Dict[str, Any]]:
+def _read(path: str) -> dict[str, dict[str, Any]]:
     with suppress(OSError, TypeError, ValueError), open(path, "rb") as file:
         return dict(json.load(file))
     return {}
 
 
-def _write(path: str, tags: Dict[str, Dict[str, Any]]) -> None:
+def _write(path: str, tags: dict[str, dict[str, Any]]) -> None:
     """Without the file, only the warning is lost."""
     with suppress(OSError):
         os.makedirs(os.path.dirname(path), mode=0o700, exist_ok=True)

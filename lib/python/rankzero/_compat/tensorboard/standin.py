@@ -2,9 +2,10 @@
 
 import os
 import sys
+from collections.abc import Callable, Mapping
 from importlib.machinery import ModuleSpec
 from types import ModuleType
-from typing import Any, Callable, Mapping, Optional, Tuple
+from typing import Any
 
 from ..._base.dtensor import is_dtensor
 from ..._media import media
@@ -56,7 +57,7 @@ class SummaryWriter(FileWriter):
     """
 
     def __init__(
-        self, log_dir: Optional[str] = None, comment: Any = "", purge_step: Any = None, *_: Any, **kwargs: Any
+        self, log_dir: str | None = None, comment: Any = "", purge_step: Any = None, *_: Any, **kwargs: Any
     ) -> None:
         default = os.path.join("runs", str(comment).lstrip("-_/ ")) if comment else "runs"
         self.log_dir = self.logdir = str(log_dir or kwargs.get("logdir") or default)
@@ -85,7 +86,7 @@ class SummaryWriter(FileWriter):
         img_tensor: Any,
         global_step: Any = None,
         walltime: Any = None,
-        dataformats: Optional[str] = None,
+        dataformats: str | None = None,
         *_: Any,
         **__: Any,
     ) -> None:
@@ -98,7 +99,7 @@ class SummaryWriter(FileWriter):
         img_tensor: Any,
         global_step: Any = None,
         walltime: Any = None,
-        dataformats: Optional[str] = None,
+        dataformats: str | None = None,
         *_: Any,
         **__: Any,
     ) -> None:
@@ -153,7 +154,7 @@ class SummaryWriter(FileWriter):
     def add_hparams(
         self,
         hparam_dict: Mapping[str, Any],
-        metric_dict: Optional[Mapping[str, Any]] = None,
+        metric_dict: Mapping[str, Any] | None = None,
         *_: Any,
         **kwargs: Any,
     ) -> None:
@@ -170,7 +171,7 @@ def scalar(name: str, tensor: Any, *_: Any, **__: Any) -> Summary:
     return lambda log, step: log.scalar(name, tensor, step)
 
 
-def hparams(hparam_dict: Any = None, *_: Any, **__: Any) -> Tuple[Summary, Summary, Summary]:
+def hparams(hparam_dict: Any = None, *_: Any, **__: Any) -> tuple[Summary, Summary, Summary]:
     """The experiment, the start and the end of a session. As in TensorBoard, only the start has values."""
     return lambda *_: None, lambda log, _: log.hparams(hparam_dict or {}, None, None), lambda *_: None
 

@@ -9,7 +9,8 @@ Classes are patched in place, since the script may have imported them already.
 
 import inspect
 import threading
-from typing import Any, Callable, Dict
+from collections.abc import Callable
+from typing import Any
 
 from ..._base.interrupts import is_foreign
 from ..._base.messages import say_once
@@ -129,7 +130,7 @@ def _hparams(
     _log_of(writer).hparams(hparam_dict, metric_dict, global_step)
 
 
-CAPTURED: Dict[str, Callable[..., None]] = {
+CAPTURED: dict[str, Callable[..., None]] = {
     "add_scalar": _scalar,
     "add_scalars": _scalars,
     "add_histogram": _histogram,

@@ -2,7 +2,7 @@
 
 import re
 import sys
-from typing import Any, Optional
+from typing import Any
 
 from ..._base import active_run
 from ..._base.patches import replace
@@ -41,7 +41,7 @@ def log_artifact(
     artifact: Any,
     aliases: Any = None,
     tags: Any = None,
-    step: Optional[int] = None,
+    step: int | None = None,
     is_beside: bool = False,
     is_partial: bool = False,
 ) -> Any:
@@ -91,7 +91,7 @@ def _save(artifact: Artifact, *_: Any, **__: Any) -> None:
 Artifact.save = _save  # type: ignore[attr-defined]
 
 
-def use_artifact(run: Run, artifact_or_name: Any, type: Optional[str] = None, aliases: Any = None) -> Any:
+def use_artifact(run: Run, artifact_or_name: Any, type: str | None = None, aliases: Any = None) -> Any:
     """Records a version as an input of the run and returns it. Raises `CommError`, as wandb does."""
     artifact = artifact_or_name
     if isinstance(artifact, str):
@@ -110,7 +110,7 @@ def comm_error(why: str) -> Any:
     return getattr(sys.modules.get("wandb.errors") if _real_class else None, "CommError", Error)(why)
 
 
-def find_artifact(run: Run, reference: str, type: Optional[str] = None) -> Any:
+def find_artifact(run: Run, reference: str, type: str | None = None) -> Any:
     """Looks up `[[entity/]project/]name[:alias]` without recording lineage. `v0` is the first version."""
     path, which = versions.split(reference)
     position = int(which[1:]) if re.fullmatch(r"v\d+", which) else which

@@ -1,8 +1,9 @@
 """wandb's `run.config`."""
 
 import os
+from collections.abc import Callable, Iterable, Mapping
 from importlib import import_module
-from typing import Any, Callable, Dict, Iterable, Mapping, Optional
+from typing import Any
 
 from ..._logger.config import Config
 from ..shims import say_once
@@ -20,7 +21,7 @@ class WandbConfig(Config):
         super().__init__(given, log)
         object.__setattr__(self, "_locked", frozenset(locked))
 
-    def update(self, values: Any = None, /, allow_val_change: Optional[bool] = None, **more: Any) -> None:
+    def update(self, values: Any = None, /, allow_val_change: bool | None = None, **more: Any) -> None:
         if not self._locked:
             return super().update(values, **more)
         named = {**Config(values, lambda _: None), **more}
@@ -41,7 +42,7 @@ class WandbConfig(Config):
     def items(self) -> Any:
         return list(super().items())
 
-    def as_dict(self) -> Dict[str, Any]:
+    def as_dict(self) -> dict[str, Any]:
         return dict(self)
 
     _as_dict = as_dict
@@ -67,7 +68,7 @@ def with_files(config: Any) -> Any:
     return {**_read(DEFAULTS), **Config(config, lambda _: None)}
 
 
-def _read(path: str) -> Dict[str, Any]:
+def _read(path: str) -> dict[str, Any]:
     try:
         with open(path, "rb") as file:
             entries = import_module("yaml").safe_load(file) or {}

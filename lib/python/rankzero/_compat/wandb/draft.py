@@ -2,8 +2,9 @@
 
 import json
 import os
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from typing import Any, Dict, Iterator, List, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 from ..._base.interrupts import is_foreign
 from ..._base.values import plain
@@ -20,7 +21,7 @@ class Added(NamedTuple):
     """As wandb's ArtifactManifestEntry, before the file is stored."""
 
     path: str
-    ref: Optional[str] = None
+    ref: str | None = None
 
 
 class Artifact:
@@ -37,7 +38,7 @@ class Artifact:
         self,
         name: str,
         type: str = "unspecified",
-        description: Optional[str] = None,
+        description: str | None = None,
         metadata: Any = None,
         *_: Any,
         **__: Any,
@@ -47,7 +48,7 @@ class Artifact:
         self.description = description
         self.metadata = dict(metadata or {})
         self._contents = Contents()
-        self._added: Dict[str, str] = {}
+        self._added: dict[str, str] = {}
 
     @property
     def name(self) -> str:
@@ -66,19 +67,19 @@ class Artifact:
     def finalize(self) -> None:
         """Logging finalizes it."""
 
-    def get_added_local_path_name(self, local_path: Any) -> Optional[str]:
+    def get_added_local_path_name(self, local_path: Any) -> str | None:
         return self._added.get(str(local_path))
 
-    def add_file(self, local_path: Any, name: Optional[str] = None, *_: Any, **options: Any) -> Added:
+    def add_file(self, local_path: Any, name: str | None = None, *_: Any, **options: Any) -> Added:
         """As in wandb, the file is copied now, unless `policy="immutable"`."""
         self._contents.add(local_path, name, copy=options.get("policy") != "immutable")
         path = self._added[str(local_path)] = str(name or os.path.basename(str(local_path)))
         return Added(path)
 
-    def add_dir(self, local_path: Any, name: Optional[str] = None, *_: Any, **options: Any) -> None:
+    def add_dir(self, local_path: Any, name: str | None = None, *_: Any, **options: Any) -> None:
         self.add_file(local_path, name, **options)
 
-    def add_reference(self, uri: Any, name: Optional[str] = None, *_: Any, **__: Any) -> List[Added]:
+    def add_reference(self, uri: Any, name: str | None = None, *_: Any, **__: Any) -> list[Added]:
         add_reference(self._contents, uri, name)
         return [Added(name or os.path.basename(str(uri)), str(uri))]
 
@@ -104,7 +105,7 @@ class Artifact:
         self.add(obj, name)
 
     @contextmanager
-    def new_file(self, name: str, mode: str = "w", encoding: Optional[str] = None, **_: Any) -> Iterator[Any]:
+    def new_file(self, name: str, mode: str = "w", encoding: str | None = None, **_: Any) -> Iterator[Any]:
         path = staging.new_path()
         with open(path, mode, encoding=None if "b" in mode else encoding or "utf-8") as file:
             yield file
@@ -130,7 +131,7 @@ class Artifact:
     def _cell(self, name: str, cell: Any) -> Any:
         if not is_file_cell(cell):
             return cell
-        described: Dict[str, Any] = {"_type": "%s-file" % cell.kind, "path": self._add_media(name, cell)}
+        described: dict[str, Any] = {"_type": "%s-file" % cell.kind, "path": self._add_media(name, cell)}
         return described if cell.caption is None else {**described, "caption": cell.caption}
 
     def __getattr__(self, name: str) -> Any:

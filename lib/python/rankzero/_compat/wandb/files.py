@@ -3,10 +3,11 @@
 import os
 import re
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from glob import escape, glob
 from tempfile import mkdtemp
-from typing import Any, Callable, Dict, List, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 from ..._media.convert import files_below
 from ...types import Run as OurRun
@@ -28,7 +29,7 @@ OWN_ENTRY = re.compile(
 )
 """rankzero's entries of a runs directory. The script's files may be beside them, as with `--dir .`."""
 
-restored: Dict[str, int] = {}
+restored: dict[str, int] = {}
 """The modification time of each copy that `restore()` has made, in ns."""
 
 
@@ -41,9 +42,9 @@ class Pattern(NamedTuple):
     text: str
     directory: str
     """The working directory of the call, which the script may leave."""
-    base_path: Optional[str]
+    base_path: str | None
 
-    def matches(self, runs: str) -> List[str]:
+    def matches(self, runs: str) -> list[str]:
         """As `glob` would return them in `directory`, without rankzero's files in the runs directory."""
         prefix = "" if os.path.isabs(self.text) else os.path.join(self.directory, "")
         found = filter(os.path.isfile, glob(escape(prefix) + self.text, recursive=True))
@@ -64,14 +65,14 @@ class SavedFiles:
         self._ours = ours
         self._folder = folder
         self._runs = os.path.abspath(runs_directory(ours))
-        self._patterns: Dict[Pattern, bool] = {}
+        self._patterns: dict[Pattern, bool] = {}
         """Whether each is live."""
-        self._kept: Dict[str, Version] = {}
+        self._kept: dict[str, Version] = {}
         self._live = LiveFiles(ours, self._live_matches, self._kept)
 
     def save(
         self, glob_str: Any = None, base_path: Any = None, policy: Any = "live", *_: Any, **__: Any
-    ) -> List[str]:
+    ) -> list[str]:
         """Stores the files now, and their changes at the end. `live` adds copies in the background."""
         if glob_str is None:
             return []
@@ -88,7 +89,7 @@ class SavedFiles:
         self._keep_all(self._names(pattern, matches))
         return matches
 
-    def _names(self, pattern: Pattern, matches: List[str]) -> Dict[str, str]:
+    def _names(self, pattern: Pattern, matches: list[str]) -> dict[str, str]:
         """The asset name of each file, by its absolute path."""
         names = {}
         for match in matches:
@@ -99,13 +100,13 @@ class SavedFiles:
             names[path] = os.path.basename(path) if name.startswith("../") else name
         return names
 
-    def _live_matches(self) -> Dict[str, str]:
-        found: Dict[str, str] = {}
+    def _live_matches(self) -> dict[str, str]:
+        found: dict[str, str] = {}
         for pattern, is_live in self._patterns.copy().items():
             found.update(self._names(pattern, pattern.matches(self._runs)) if is_live else {})
         return {path: name for path, name in found.items() if not is_restored(path)}
 
-    def _keep_all(self, names: Dict[str, str]) -> None:
+    def _keep_all(self, names: dict[str, str]) -> None:
         for path, name in names.items():
             version = version_of(path)
             if version is None or self._kept.get(path) == version:
@@ -168,7 +169,7 @@ class Files(SavedFiles):
         return _not_logged("link_model", path)
 
     def log_artifact(
-        self, artifact_or_path: Any, name: Optional[str] = None, type: Optional[str] = None,
+        self, artifact_or_path: Any, name: str | None = None, type: str | None = None,
         aliases: Any = None, tags: Any = None, **_: Any,
     ) -> Any:
         """Logs a version of an `Artifact`, or of a file, a directory or a URI, and returns the artifact."""
@@ -184,16 +185,16 @@ class Files(SavedFiles):
         return artifacts.log_artifact(self._ours, artifact, aliases, tags)
 
     def log_model(
-        self, path: Any, name: Optional[str] = None, aliases: Any = None, *_: Any, **__: Any
+        self, path: Any, name: str | None = None, aliases: Any = None, *_: Any, **__: Any
     ) -> None:
         self.log_artifact(path, name, "model", aliases)
 
     def use_artifact(
-        self, artifact_or_name: Any, type: Optional[str] = None, aliases: Any = None, **_: Any
+        self, artifact_or_name: Any, type: str | None = None, aliases: Any = None, **_: Any
     ) -> Any:
         return artifacts.use_artifact(self._ours, artifact_or_name, type, aliases)
 
-    def use_model(self, name: str) -> Optional[str]:
+    def use_model(self, name: str) -> str | None:
         try:
             return artifacts.use_model(self._ours, name)
         except Error:
@@ -204,9 +205,9 @@ class Files(SavedFiles):
     def log_code(
         self,
         root: Any = ".",
-        name: Optional[str] = None,
-        include_fn: Optional[Callable[..., Any]] = None,
-        exclude_fn: Optional[Callable[..., Any]] = None,
+        name: str | None = None,
+        include_fn: Callable[..., Any] | None = None,
+        exclude_fn: Callable[..., Any] | None = None,
     ) -> Any:
         """Python files below `root`, or those that `include_fn` takes."""
         takes = include_fn or (lambda path: path.endswith(".py"))
@@ -222,7 +223,7 @@ def _not_logged(method: str, given: Any) -> Artifact:
     return given if isinstance(given, Artifact) else Artifact(os.path.basename(str(given)))
 
 
-def _fallback_directory(run_dir: Optional[str]) -> str:
+def _fallback_directory(run_dir: str | None) -> str:
     """For a read-only working directory: beside rankzero's runs, and only as a last resort in /tmp."""
     if run_dir is not None:
         parent = os.path.join(os.path.dirname(run_dir), ".wandb")

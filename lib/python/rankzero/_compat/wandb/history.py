@@ -5,7 +5,8 @@ written at once, at the step of its row, where a later value of a metric replace
 is the same, and an uncommitted row survives SIGKILL.
 """
 
-from typing import Any, Callable, Dict, Mapping, Optional, Tuple
+from collections.abc import Callable, Mapping
+from typing import Any
 
 from ..._base.limits import STEP_MAX
 from ..._base.values import DEPTH_MAX, number_of, step_of
@@ -40,10 +41,10 @@ class History:
         self._definitions = definitions
         self._store_media = store_media
         self._is_shared = is_shared
-        self._last_steps: Dict[str, int] = {}
+        self._last_steps: dict[str, int] = {}
         """The last step of each metric, among the values that wandb would keep."""
 
-    def log(self, data: Mapping[str, Any], step: Any = None, commit: Optional[bool] = None) -> None:
+    def log(self, data: Mapping[str, Any], step: Any = None, commit: bool | None = None) -> None:
         """As `wandb.log()`, but it warns where wandb raises.
 
         Args:
@@ -102,7 +103,7 @@ class History:
         elif taken:
             self._run._refuse("earlier step", taken)
 
-    def _flatten(self, data: Any, path: Tuple[str, ...], flat: Dict[str, Any]) -> Dict[str, Any]:
+    def _flatten(self, data: Any, path: tuple[str, ...], flat: dict[str, Any]) -> dict[str, Any]:
         for key, value in list(data.items()):
             below = (*path, str(key))
             if type(value) not in NUMBERS and isinstance(value, Mapping) and len(below) < DEPTH_MAX:
@@ -124,11 +125,11 @@ class History:
             what = "the resumed run has '%s', but the nested key is now stored as '%s'" % (former, name)
             say_once("wandb", "log()", what + ": log the flat key '%s' to continue that curve" % former)
 
-    def _write(self, data: Mapping[str, Any], step: int) -> Dict[str, Any]:
+    def _write(self, data: Mapping[str, Any], step: int) -> dict[str, Any]:
         """Stores values of any type, and returns what the summary shows of them."""
-        numbers: Dict[str, Any] = {}
-        shown: Dict[str, Any] = {}
-        attached: Dict[str, Any] = {}
+        numbers: dict[str, Any] = {}
+        shown: dict[str, Any] = {}
+        attached: dict[str, Any] = {}
         for name, value in data.items():
             if type(value) in NUMBERS:
                 numbers[name] = shown[name] = value
@@ -158,7 +159,7 @@ class History:
         return ON_DEVICE if number is None else number
 
 
-def _whole_step(step: Any) -> Optional[int]:
+def _whole_step(step: Any) -> int | None:
     whole = step_of(step)
     if whole is None:
         number = number_of(step)[0]

@@ -3,8 +3,9 @@
 import json
 import os
 import re
+from collections.abc import Mapping
 from contextlib import suppress
-from typing import Any, Dict, Mapping, NamedTuple, Optional, Tuple
+from typing import Any, NamedTuple
 
 from ..._base.bounded_io import read_aside
 from ..._base.digest import digest_of
@@ -26,12 +27,12 @@ BRANCHES = ("resume_from", "fork_from")
 class Target(NamedTuple):
     """The run that `wandb.init()` asks for."""
 
-    id: Optional[str]
-    options: Dict[str, Any]
+    id: str | None
+    options: dict[str, Any]
     """For `rankzero.init()`."""
-    rewind_to: Optional[int]
+    rewind_to: int | None
     """The last step that `resume_from` keeps."""
-    resume_file: Optional[str]
+    resume_file: str | None
     """Where `resume="auto"` keeps the ID until the run has finished."""
 
 
@@ -42,13 +43,13 @@ def setting_of(name: str, given: Mapping[str, Any], settings: Any, env: Mapping[
     return next((value for value in sources if value is not None), None)
 
 
-def entity_of(given: Mapping[str, Any]) -> Optional[str]:
+def entity_of(given: Mapping[str, Any]) -> str | None:
     """`given`: the arguments of `wandb.init()`."""
     entity = setting_of("entity", given, given.get("settings"), os.environ) or stored_setting("entity")
     return str(entity) if entity else None
 
 
-def choices_of(given: Mapping[str, Any]) -> Dict[str, Any]:
+def choices_of(given: Mapping[str, Any]) -> dict[str, Any]:
     """See `TrackerChoices` in lib/record/destination.ts."""
     entity = entity_of(given)
     return {"wandbEntity": entity} if entity else {}
@@ -83,7 +84,7 @@ def target_of(given: Mapping[str, Any], settings: Any, env: Mapping[str, str]) -
     return Target(str(run_id) if run_id else None, options, rewind and rewind[1], file)
 
 
-def _id_and_mode(run_id: Any, resume: Any) -> Tuple[Any, Optional[str]]:
+def _id_and_mode(run_id: Any, resume: Any) -> tuple[Any, str | None]:
     mode = MODES.get(resume.lower() if isinstance(resume, str) else resume, resume)
     if mode in KNOWN_MODES:
         return run_id, mode
@@ -92,7 +93,7 @@ def _id_and_mode(run_id: Any, resume: Any) -> Tuple[Any, Optional[str]]:
     raise Error("resume is %r. Pass 'allow', 'must', 'never' or 'auto'." % (resume,))
 
 
-def _moment_of(name: str, text: Any) -> Optional[Tuple[str, int]]:
+def _moment_of(name: str, text: Any) -> tuple[str, int] | None:
     if text is None:
         return None
     match = re.fullmatch(r"([^?]+)\?_step=([0-9]{1,15})", str(text))
@@ -101,7 +102,7 @@ def _moment_of(name: str, text: Any) -> Optional[Tuple[str, int]]:
     return match.group(1), int(match.group(2))
 
 
-def by_id(run_id: str, mode: Optional[str], env: Mapping[str, str]) -> Dict[str, Any]:
+def by_id(run_id: str, mode: str | None, env: Mapping[str, str]) -> dict[str, Any]:
     """An ID is a run key, unless the script took it from `run.id` of a run that had none of its own."""
     resumes = mode in RESUMING
     if run_id == env.get("RANKZERO_RUN"):
@@ -121,14 +122,14 @@ def by_id(run_id: str, mode: Optional[str], env: Mapping[str, str]) -> Dict[str,
     return {"key": run_id, "resume": mode}
 
 
-def _shared(label: Any, primary: Any) -> Dict[str, Any]:
+def _shared(label: Any, primary: Any) -> dict[str, Any]:
     """Secondary processes come and go, and do not decide the status of the run: they are a pool."""
     role = re.sub(r"[^A-Za-z0-9_.-]", "_", str(label or "")).lstrip("_.-")[:ROLE_CHARS_MAX]
     is_secondary = str(primary).lower() in ("false", "0")
     return {"role": role or None, "rank": "auto" if is_secondary else None}
 
 
-def _remembered_id(path: str) -> Optional[str]:
+def _remembered_id(path: str) -> str | None:
     """The ID in wandb's resume file. The first rank to arrive creates the file, whole, for all."""
     fresh = util.generate_id()
     draft = "%s.%s" % (path, fresh)
@@ -150,7 +151,7 @@ def forget_id(target: Target) -> None:
             os.unlink(target.resume_file)
 
 
-def _id_in(path: str) -> Optional[str]:
+def _id_in(path: str) -> str | None:
     with suppress(ValueError, KeyError, TypeError):
         return str(json.loads(read_aside(path))["run_id"])
     return None

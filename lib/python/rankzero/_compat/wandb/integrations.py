@@ -1,7 +1,7 @@
 """Fallbacks for the callbacks of `wandb.integration` in the stand-in, which let training run to its end."""
 
 from importlib import import_module
-from typing import Any, Optional
+from typing import Any
 
 from ..shims import say_once
 
@@ -12,13 +12,13 @@ FRAMEWORKS = (
 CALLBACKS = ("WandbCallback", "WandbMetricsLogger", "WandbModelCheckpoint", "wandb_callback")
 
 
-def framework_of(module_name: str) -> Optional[str]:
+def framework_of(module_name: str) -> str | None:
     """`sb3` for `wandb.integration.sb3`, for modules below it, and for the older `wandb.sb3`."""
     parts = [part for part in module_name.split(".")[1:] if part != "integration"]
     return parts[0] if parts and parts[0] in FRAMEWORKS else None
 
 
-def fallback_callback(framework: Optional[str], name: str) -> Any:
+def fallback_callback(framework: str | None, name: str) -> Any:
     """What replaces the callback `name` of wandb's integration for `framework`, or None."""
     if name not in CALLBACKS:
         return None

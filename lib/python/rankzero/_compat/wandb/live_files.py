@@ -4,7 +4,7 @@ import math
 import os
 import threading
 import time
-from typing import Callable, Dict, Optional, Tuple
+from collections.abc import Callable
 
 from ..._logger.child import ChildRun
 from ..._logger.worker_run import WorkerRun
@@ -15,11 +15,11 @@ from ..limits import LIVE_BYTES_PER_INTERVAL_S, LIVE_POLL_S, LIVE_RECHECK_S
 from ..shims import say_once
 from .open_files import Prefix, open_for_writing, prefix_of
 
-Version = Tuple[int, int, int]
+Version = tuple[int, int, int]
 """The modification time, size and inode of a file."""
 
 
-def version_of(path: str) -> Optional[Version]:
+def version_of(path: str) -> Version | None:
     try:
         facts = os.stat(path)
     except OSError:
@@ -36,17 +36,17 @@ def _next_copy_at(now: float, copied_bytes: int) -> float:
 class LiveFiles:
     """It has no lock of its own, because a signal handler may call `wandb.save()` during any `log()`."""
 
-    def __init__(self, run: Run, matches: Callable[[], Dict[str, str]], stored: Dict[str, Version]) -> None:
+    def __init__(self, run: Run, matches: Callable[[], dict[str, str]], stored: dict[str, Version]) -> None:
         """`matches` returns the asset name of each path. `stored` is shared with the script's own calls."""
         self._run = run
         self._matches = matches
         self._stored = stored
-        self._prefixes: Dict[str, Optional[Prefix]] = {}
+        self._prefixes: dict[str, Prefix | None] = {}
         """Of the stored version of each file."""
-        self._copied_bytes: Dict[str, int] = {}
-        self._due_at: Dict[str, float] = {}
+        self._copied_bytes: dict[str, int] = {}
+        self._due_at: dict[str, float] = {}
         self._new_files_due_at = 0.0
-        self._thread_pid: Optional[int] = None
+        self._thread_pid: int | None = None
         self.is_stopped = False
 
     def start(self) -> None:

@@ -3,8 +3,9 @@
 import json
 import os
 import sys
-from functools import lru_cache
-from typing import Any, Dict, List, Mapping, Optional
+from collections.abc import Mapping
+from functools import cache
+from typing import Any
 
 from ..shims import missing, say_once
 from ..staging import runs_directory
@@ -42,13 +43,13 @@ class Logged:
 
     _rankzero: Version
     _name: str
-    _given_aliases: Optional[List[str]] = None
+    _given_aliases: list[str] | None = None
     _draft_class: Any
     type: str
-    description: Optional[str]
-    metadata: Dict[str, Any]
+    description: str | None
+    metadata: dict[str, Any]
 
-    def wait(self, timeout: Optional[float] = None) -> "Logged":
+    def wait(self, timeout: float | None = None) -> "Logged":
         found = self._rankzero.wait(timeout)
         if found is None:
             real = sys.modules.get("wandb.sdk.artifacts.exceptions")
@@ -89,7 +90,7 @@ class Logged:
     source_qualified_name = qualified_name
 
     @property
-    def id(self) -> Optional[str]:
+    def id(self) -> str | None:
         return self._rankzero.id if self._rankzero.is_known else None
 
     @property
@@ -109,7 +110,7 @@ class Logged:
         return "COMMITTED" if self._rankzero.is_known else "PENDING"
 
     @property
-    def aliases(self) -> List[str]:
+    def aliases(self) -> list[str]:
         if self._given_aliases is None:
             self._given_aliases = []
             if self._rankzero.is_stored():
@@ -119,7 +120,7 @@ class Logged:
         return self._given_aliases
 
     @aliases.setter
-    def aliases(self, aliases: List[str]) -> None:
+    def aliases(self, aliases: list[str]) -> None:
         self._given_aliases = list(aliases)
 
     def save(self, *_: Any, **__: Any) -> None:
@@ -140,7 +141,7 @@ class Logged:
         draft._contents = self._rankzero.contents()
         return draft
 
-    def files(self, names: Optional[List[str]] = None, *_: Any, **__: Any) -> List[Entry]:
+    def files(self, names: list[str] | None = None, *_: Any, **__: Any) -> list[Entry]:
         entries = self._rankzero.entries.items()
         return [Entry(self, entry) for path, entry in entries if names is None or path in names]
 
@@ -209,7 +210,7 @@ class Logged:
         return "<Artifact %s>" % self.name
 
 
-def own_metadata(facts: Mapping[str, Any]) -> Dict[str, Any]:
+def own_metadata(facts: Mapping[str, Any]) -> dict[str, Any]:
     """The metadata that the script gave a version."""
     return {key: value for key, value in facts["metadata"].items() if not key.startswith("wandb.")}
 
@@ -221,7 +222,7 @@ def bind(artifact: Any, version: Version) -> None:
         artifact.__class__ = _logged_class(artifact.__class__)
 
 
-@lru_cache(maxsize=None)
+@cache
 def _logged_class(base: Any) -> type:
     def unsupported(name: str) -> Any:
         return lambda *_, **__: missing("wandb", "Artifact.%s" % name)

@@ -3,9 +3,10 @@
 import json
 import os
 import weakref
+from collections.abc import Callable
 from contextlib import suppress
 from importlib import import_module
-from typing import Any, Callable, Optional, Tuple
+from typing import Any
 
 from ..._base.interrupts import is_foreign
 from ..._media import media
@@ -17,7 +18,7 @@ KINDS = {"Image": "image", "Audio": "audio", "Video": "video", "Html": "html"}
 """The asset type of each real class. Other classes that hold a file are plain assets."""
 
 
-def store(session: Any, name: str, value: Any, step: Optional[int]) -> bool:
+def store(session: Any, name: str, value: Any, step: int | None) -> bool:
     """Stores `value` if it is media, or a list of media. Returns False, and does nothing, if it is not.
 
     Media that cannot be stored warns once per name.
@@ -66,7 +67,7 @@ def is_media(value: Any) -> bool:
     )
 
 
-def file_of(name: str, value: Any, keep: Keep) -> Tuple[str, str, Any]:
+def file_of(name: str, value: Any, keep: Keep) -> tuple[str, str, Any]:
     """The file name, asset type and content (a path, bytes or a reference) of a media object."""
     if _is_figure(value) or _is_plotly(value):
         value = Image(value) if _is_figure(value) else Plotly(value)
@@ -86,7 +87,7 @@ def file_of(name: str, value: Any, keep: Keep) -> Tuple[str, str, Any]:
     return media.named(name, source, kind, suffix), kind, source
 
 
-def _real_file(value: Any) -> Tuple[str, str, Any]:
+def _real_file(value: Any) -> tuple[str, str, Any]:
     """wandb encodes media in the constructor, so the object already has a file."""
     path = getattr(value, "_path", None)
     if path is None:
@@ -115,7 +116,7 @@ def _remover(path: str) -> Callable[[], None]:
     return remove
 
 
-def _plotly_page(path: str) -> Optional[bytes]:
+def _plotly_page(path: str) -> bytes | None:
     """wandb keeps the figure as JSON, which the dashboard cannot draw."""
     try:
         plotly = import_module("plotly.graph_objects")

@@ -1,8 +1,9 @@
 """The media classes of the wandb stand-in. media.py stores them, and those of the real package."""
 
 import os
+from collections.abc import Callable, Iterator, Sequence
 from importlib import import_module
-from typing import Any, Callable, Dict, Iterator, List, Optional, Sequence, Tuple
+from typing import Any
 
 from ..._base.interrupts import is_foreign
 from ..._media import media
@@ -27,7 +28,7 @@ def is_real(value: Any, name: str) -> bool:
     return any(base.__name__ == name and base.__module__.startswith("wandb.") for base in type(value).__mro__)
 
 
-def csv_of(columns: Any, rows: Any, name: str, keep: Optional[Keep]) -> Any:
+def csv_of(columns: Any, rows: Any, name: str, keep: Keep | None) -> Any:
     """The table as CSV. A media cell is stored by `keep`, and the CSV holds its name."""
 
     def cell_of(row: int, column: int, cell: Any) -> Any:
@@ -52,7 +53,7 @@ class Media:
     kind = "asset"
     suffix = ""
 
-    def __init__(self, data: Any = None, caption: Optional[str] = None, **more: Any) -> None:
+    def __init__(self, data: Any = None, caption: str | None = None, **more: Any) -> None:
         self.data: Any = more.get("data_or_path") if data is None else data
         self.caption = caption
 
@@ -66,10 +67,10 @@ class Image(Media):
     kind, suffix = "image", ".png"
 
     def __init__(
-        self, data_or_path: Any = None, mode: Any = None, caption: Optional[str] = None, **more: Any
+        self, data_or_path: Any = None, mode: Any = None, caption: str | None = None, **more: Any
     ) -> None:
         super().__init__(more.get("data") if data_or_path is None else data_or_path, caption)
-        self._error: Optional[Exception] = None
+        self._error: Exception | None = None
         if more.get("masks") or more.get("boxes"):
             warn_overlays()
         # Now, as in wandb: scripts reuse the buffer or close the figure before they log the image.
@@ -92,7 +93,7 @@ class Audio(Media):
     kind, suffix = "audio", ".wav"
 
     def __init__(
-        self, data: Any = None, sample_rate: int = 44_100, caption: Optional[str] = None, **more: Any
+        self, data: Any = None, sample_rate: int = 44_100, caption: str | None = None, **more: Any
     ) -> None:
         super().__init__(data, caption, **more)
         self.rate = sample_rate
@@ -130,7 +131,7 @@ class Video(Media):
 
     kind = "video"
 
-    def __init__(self, data: Any = None, caption: Optional[str] = None, *_: Any, **more: Any) -> None:
+    def __init__(self, data: Any = None, caption: str | None = None, *_: Any, **more: Any) -> None:
         super().__init__(data, caption, **more)
         if hasattr(self.data, "getvalue"):
             self.data, self.suffix = self.data.getvalue(), ".%s" % (more.get("format") or "gif")
@@ -154,7 +155,7 @@ class Table(Media):
 
     def __init__(
         self,
-        columns: Optional[Sequence[Any]] = None,
+        columns: Sequence[Any] | None = None,
         data: Any = None,
         rows: Any = None,
         dataframe: Any = None,
@@ -166,17 +167,17 @@ class Table(Media):
         super().__init__(given)
         self.columns: Any = None if columns is None else list(columns)
 
-    def _rows(self) -> List[List[Any]]:
+    def _rows(self) -> list[list[Any]]:
         """Turns a data frame or an array into lists, which can be edited."""
         if hasattr(self.data, "itertuples"):
             self.columns = list(self.data.columns)
             self.data = [list(row) for row in self.data.itertuples(index=False)]
         elif not isinstance(self.data, list) or (self.data and not isinstance(self.data[0], list)):
             self.data = [list(row) for row in self.data]
-        rows: List[List[Any]] = self.data
+        rows: list[list[Any]] = self.data
         return rows
 
-    def _names(self) -> List[Any]:
+    def _names(self) -> list[Any]:
         rows = self._rows()
         if self.columns is None:
             width = len(rows[0]) if rows else 0
@@ -198,12 +199,12 @@ class Table(Media):
         for row, cell in zip(rows, data):
             row.append(cell)
 
-    def add_computed_columns(self, fn: Callable[[int, Dict[Any, Any]], Dict[Any, Any]]) -> None:
+    def add_computed_columns(self, fn: Callable[[int, dict[Any, Any]], dict[Any, Any]]) -> None:
         computed = [fn(index, dict(zip(self._names(), row))) for index, row in self.iterrows()]
         for name in computed[0] if computed else ():
             self.add_column(name, [row[name] for row in computed])
 
-    def get_column(self, name: Any, convert_to: Optional[str] = None) -> Any:
+    def get_column(self, name: Any, convert_to: str | None = None) -> Any:
         index = self._names().index(name)
         column = [row[index] for row in self._rows()]
         if convert_to != "numpy":
@@ -212,10 +213,10 @@ class Table(Media):
 
         return numpy.array(column)
 
-    def get_index(self) -> List[int]:
+    def get_index(self) -> list[int]:
         return list(range(len(self._rows())))
 
-    def iterrows(self) -> Iterator[Tuple[int, List[Any]]]:
+    def iterrows(self) -> Iterator[tuple[int, list[Any]]]:
         return enumerate(self._rows())
 
     def get_dataframe(self) -> Any:
@@ -224,7 +225,7 @@ class Table(Media):
     def cast(self, *_: Any, **__: Any) -> None:
         missing("wandb", "Table.cast")
 
-    def source(self, name: str = "", keep: Optional[Keep] = None) -> Any:
+    def source(self, name: str = "", keep: Keep | None = None) -> Any:
         return csv_of(self.columns, self.data, name, keep)
 
 

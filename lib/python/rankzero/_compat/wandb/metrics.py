@@ -1,6 +1,7 @@
 """wandb's `define_metric()`, as declarations of a rankzero run."""
 
-from typing import Any, Dict, Mapping, NamedTuple, Optional, Set, Tuple
+from collections.abc import Mapping
+from typing import Any, NamedTuple
 
 from ...types import Run as OurRun
 from ..shims import say_once
@@ -13,23 +14,23 @@ class Metric(NamedTuple):
     """What `define_metric()` returns. It can be passed as the `step_metric` of another metric."""
 
     name: str
-    step_metric: Optional[str] = None
-    summary: Tuple[str, ...] = ()
-    goal: Optional[str] = None
+    step_metric: str | None = None
+    summary: tuple[str, ...] = ()
+    goal: str | None = None
 
     @property
-    def best(self) -> Optional[str]:
+    def best(self) -> str | None:
         return self.goal or next((kind for kind in self.summary if kind in ("min", "max")), None)
 
 
 class Definitions:
-    def __init__(self, run: OurRun, sweep_goals: Optional[Mapping[str, str]] = None) -> None:
+    def __init__(self, run: OurRun, sweep_goals: Mapping[str, str] | None = None) -> None:
         self._run = run
         self._sweep_goals = sweep_goals or {}
         """Kept apart from the script's definitions, because they must not change the summary."""
-        self._ranked: Set[str] = set()
-        self._metrics: Dict[str, Metric] = {}
-        self._summaries: Dict[str, Tuple[str, ...]] = {}
+        self._ranked: set[str] = set()
+        self._metrics: dict[str, Metric] = {}
+        self._summaries: dict[str, tuple[str, ...]] = {}
         """A cache of `summary_of`."""
 
     def define(self, name: str, step_metric: Any, summary: Any, goal: Any, overwrite: Any) -> Metric:
@@ -52,14 +53,14 @@ class Definitions:
         for name in self._sweep_goals:
             self._declare_goal(name)
 
-    def summary_of(self, name: str) -> Tuple[str, ...]:
+    def summary_of(self, name: str) -> tuple[str, ...]:
         kinds = self._summaries.get(name)
         if kinds is None:
             metric = self._find(name)
             kinds = self._summaries[name] = () if metric is None else metric.summary
         return kinds
 
-    def _find(self, name: str) -> Optional[Metric]:
+    def _find(self, name: str) -> Metric | None:
         """By name, or else by the longest glob. wandb allows `*` only at the end."""
         if name in self._metrics:
             return self._metrics[name]
@@ -79,7 +80,7 @@ class Definitions:
             self._run.define(name, best=best, step_metric=axis)
 
 
-def _kinds_of(summary: Any, goal: Optional[str]) -> Tuple[str, ...]:
+def _kinds_of(summary: Any, goal: str | None) -> tuple[str, ...]:
     words = summary.split(",") if isinstance(summary, str) else list(summary or ())
     # `best` and `copy` are from earlier wandb versions.
     kinds = [str(word).strip().lower() for word in words]

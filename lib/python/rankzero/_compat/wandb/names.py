@@ -2,7 +2,8 @@
 
 import sys
 import uuid
-from typing import Any, Mapping
+from collections.abc import Mapping
+from typing import Any
 
 from ..._base.settings import is_switched_off
 from ..shims import Missing

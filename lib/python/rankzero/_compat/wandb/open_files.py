@@ -3,9 +3,10 @@
 import hashlib
 import os
 import stat
+from collections.abc import Iterable
 from contextlib import suppress
 from glob import glob
-from typing import Iterable, NamedTuple, Optional, Set
+from typing import NamedTuple
 
 from ..limits import LIVE_SAMPLE_BYTES
 
@@ -18,7 +19,7 @@ class Prefix(NamedTuple):
     digest: bytes
 
 
-def prefix_of(path: str, size: int) -> Optional[Prefix]:
+def prefix_of(path: str, size: int) -> Prefix | None:
     """Returns None if the file cannot be read."""
     count = min(size, LIVE_SAMPLE_BYTES)
     with suppress(OSError), open(path, "rb") as file:
@@ -27,7 +28,7 @@ def prefix_of(path: str, size: int) -> Optional[Prefix]:
     return None
 
 
-def open_for_writing(paths: Iterable[str]) -> Set[str]:
+def open_for_writing(paths: Iterable[str]) -> set[str]:
     """Returns those that a process of this user on this node has open for writing. It needs /proc."""
     targets = {path: os.path.realpath(path) for path in paths}
     wanted, found = set(targets.values()), set()

@@ -1,9 +1,10 @@
 """`wandb.plot`. A chart is stored as its table, with metadata that lib/ui/model/core-plot.ts reads."""
 
 from collections import Counter
+from collections.abc import Callable, Iterator
 from functools import wraps
 from itertools import groupby
-from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Optional, Tuple
+from typing import Any, NamedTuple
 
 from ..._base.interrupts import is_foreign
 from ..shims import Missing, missing, say_once
@@ -30,7 +31,7 @@ class Chart:
         self.plot = {key: str(value) for key, value in given.items() if value is not None}
 
 
-def plot_of(value: Any) -> Optional[Dict[str, str]]:
+def plot_of(value: Any) -> dict[str, str] | None:
     """None unless the value is a chart that the dashboard can draw."""
     if not is_real(value, "CustomChart"):
         return value.plot if isinstance(value, Chart) else None
@@ -72,7 +73,7 @@ class _Counts(NamedTuple):
     false: int
 
 
-def _per_class(y_true: Any, y_probas: Any, labels: Any, wanted: Any) -> Iterator[Tuple[Any, List[_Counts]]]:
+def _per_class(y_true: Any, y_probas: Any, labels: Any, wanted: Any) -> Iterator[tuple[Any, list[_Counts]]]:
     """Each class against the others, from the highest threshold down."""
     truth, scores = _listed(y_true), _listed(y_probas)
     if len(truth) != len(scores):
@@ -92,7 +93,7 @@ class Plot:
     """The functions of `wandb.plot`, with the same arguments. Of any other chart, the table is kept."""
 
     @_warn_on_error
-    def line(self, table: Any, x: str, y: str, stroke: Optional[str] = None, title: str = "") -> Chart:
+    def line(self, table: Any, x: str, y: str, stroke: str | None = None, title: str = "") -> Chart:
         return Chart(table, "line", title, x, y, stroke)
 
     @_warn_on_error

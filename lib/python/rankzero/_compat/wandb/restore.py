@@ -6,7 +6,7 @@ import shutil
 import stat
 import time
 from contextlib import suppress
-from typing import Any, Dict, List, Optional, TextIO
+from typing import Any, TextIO
 from urllib.parse import unquote, urlparse
 
 from ..._base.limits import ASSET_CHUNK_BYTES
@@ -22,7 +22,7 @@ from .files import BACKUP_SUFFIX, is_restored, restored
 UNITS = ((86400, "days"), (3600, "h"), (60, "min"))
 
 
-def restore(run: Optional[Run], name: Any, run_path: Any, replace: bool, root: Any) -> Optional[TextIO]:
+def restore(run: Run | None, name: Any, run_path: Any, replace: bool, root: Any) -> TextIO | None:
     """Copies the last saved version of a file, and opens it. Warns and returns None if that fails.
 
     Args:
@@ -46,7 +46,7 @@ def restore(run: Optional[Run], name: Any, run_path: Any, replace: bool, root: A
         return None
 
 
-def _run_dir(run: Optional[Run], run_path: Any) -> str:
+def _run_dir(run: Run | None, run_path: Any) -> str:
     own = None if run is None else run.dir
     if not run_path:
         if own is None:
@@ -88,7 +88,7 @@ def download(run_dir: str, name: str, path: str) -> None:
     copy(source, path)
 
 
-def saved_files(assets: List[Dict[str, Any]]) -> Dict[str, Dict[str, Any]]:
+def saved_files(assets: list[dict[str, Any]]) -> dict[str, dict[str, Any]]:
     """The last version of each asset that can be downloaded, by name."""
     return {one["name"]: one for one in assets if one.get("sha256") or one["uri"].startswith("file:")}
 
@@ -98,7 +98,7 @@ def _duration(seconds: float) -> str:
     return "%d %s" % (max(0, seconds) // size, unit)
 
 
-def _back_up(path: str, stored_sha256: Optional[str]) -> Optional[str]:
+def _back_up(path: str, stored_sha256: str | None) -> str | None:
     """Returns the path of a copy of the local file, or None if there is none that differs.
 
     Another rank may replace `path` at any moment, so everything is read through one descriptor. The name

@@ -5,9 +5,10 @@ import os
 import sys
 import threading
 import time
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Tuple
+from typing import Any
 
 from ..._base.bucket_dir import is_bucket_url
 from ..._logger import exit_hooks, start
@@ -38,7 +39,7 @@ VARIABLES = {
     "group": "WANDB_RUN_GROUP",
 }
 
-active: List["Session"] = []
+active: list["Session"] = []
 """The unfinished sessions of this process, oldest first."""
 
 
@@ -57,7 +58,7 @@ class Session:
         before_finish: Functions to call once before the run ends, also at process exit.
     """
 
-    def __init__(self, run: OurRun, target: Target, described: Dict[str, Any], is_shared: bool) -> None:
+    def __init__(self, run: OurRun, target: Target, described: dict[str, Any], is_shared: bool) -> None:
         self.run = run
         self.described = described
         trial = sweeps.trial
@@ -65,9 +66,9 @@ class Session:
         self._turn = Turn()
         self._has_logged = False
         self.sweep_id = trial.sweep_id if trial else None
-        self.job_type: Optional[str] = None
+        self.job_type: str | None = None
         self.opened_at = time.time()
-        self.before_finish: List[Callable[[], None]] = []
+        self.before_finish: list[Callable[[], None]] = []
         self.starting_step = run._first_step
         if target.rewind_to is not None:
             run.resume(target.rewind_to)
@@ -150,7 +151,7 @@ class Session:
         return session
 
     @classmethod
-    def attach(cls, run: OurRun, run_id: str, described: Dict[str, Any], step: int, config: Any) -> "Session":
+    def attach(cls, run: OurRun, run_id: str, described: dict[str, Any], step: int, config: Any) -> "Session":
         """A child process's view of its parent's session, which was at `step`."""
         run._config = Config(config, run.params)
         session = cls(run, Target(run_id, {}, None, None), described, False)
@@ -171,8 +172,8 @@ class Session:
         name: str,
         step_metric: Any = None,
         summary: Any = None,
-        goal: Optional[str] = None,
-        overwrite: Optional[bool] = None,
+        goal: str | None = None,
+        overwrite: bool | None = None,
     ) -> Metric:
         """As in wandb.
 
@@ -195,7 +196,7 @@ class Session:
         # Most trackers get no alerts, and only this line has the text of each rank.
         self.run.text("%s: %s" % (title, text))
 
-    def finish(self, exit_code: Optional[int] = None, error: Optional[BaseException] = None) -> None:
+    def finish(self, exit_code: int | None = None, error: BaseException | None = None) -> None:
         """Ends the run, as failed if there is an `error` or a nonzero `exit_code`. Idempotent."""
         if self._is_finished:
             return
@@ -225,7 +226,7 @@ class Session:
         if self.sweep_id not in (None, self.described["group"]):
             self.run.other("sweep_id", self.sweep_id)
 
-    def _log_in_trial(self, data: Mapping[str, Any], step: Any = None, commit: Optional[bool] = None) -> None:
+    def _log_in_trial(self, data: Mapping[str, Any], step: Any = None, commit: bool | None = None) -> None:
         if self._trial and not self._has_logged:
             self._has_logged = True
             self._trial.mark("logged")
@@ -255,7 +256,7 @@ class Session:
             # These children run no exit handlers.
             Finalize(None, _at_exit, exitpriority=exit_hooks.BEFORE_QUEUES + 1)
 
-    def _inherited_values(self, name: str) -> List[float]:
+    def _inherited_values(self, name: str) -> list[float]:
         from ...reading import read_run  # Lazy, since it starts a process.
 
         run, last = self.run, self.starting_step - 1
@@ -288,12 +289,12 @@ class Session:
                 self._leave_trial(self._trial)
 
 
-def _agreed(entries: Iterable[Mapping[str, Any]]) -> Dict[str, Any]:
+def _agreed(entries: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
     """Parameters or summary values of a run status. Where ranks disagree, none is this rank's for sure."""
     return {one["key"]: one["value"] for one in entries if "divergence" not in one}
 
 
-def _described(options: Mapping[str, Any]) -> Dict[str, Any]:
+def _described(options: Mapping[str, Any]) -> dict[str, Any]:
     def given(name: str) -> Any:
         setting = name if name == "project" else "run_" + name
         return options.get(name) or setting_of(setting, {}, options.get("settings"), {})
@@ -303,7 +304,7 @@ def _described(options: Mapping[str, Any]) -> Dict[str, Any]:
     return {**described, "tags": [tags] if isinstance(tags, str) else [tag for tag in tags if tag]}
 
 
-def _drop_in(rewind_to: Optional[int] = None) -> Dict[str, Any]:
+def _drop_in(rewind_to: int | None = None) -> dict[str, Any]:
     """What the W&B backend needs to give this script the history that wandb would."""
     return {"name": "wandb"} if rewind_to is None else {"name": "wandb", "resumeFrom": rewind_to}
 
@@ -312,7 +313,7 @@ def _is_beside() -> bool:
     return any(each._pid == os.getpid() for each in active) and start.current() is not None
 
 
-def _start_in_trial(trial: Trial, options: Dict[str, Any], given: Mapping[str, Any]) -> Tuple[OurRun, Turn]:
+def _start_in_trial(trial: Trial, options: dict[str, Any], given: Mapping[str, Any]) -> tuple[OurRun, Turn]:
     """`options` are for `rankzero.init()`, with the sweep's values. `given` are those of `wandb.init()`."""
     turn, config = Turn() if _is_beside() else trial.take_turn(), options["config"]
     if turn.resumes:
@@ -336,7 +337,7 @@ def _start_in_trial(trial: Trial, options: Dict[str, Any], given: Mapping[str, A
     return run, turn
 
 
-def _start(options: Dict[str, Any], is_mirror: bool) -> OurRun:
+def _start(options: dict[str, Any], is_mirror: bool) -> OurRun:
     try:
         return start.init_separate(**options) if _is_beside() else start.init(**options)
     except RankzeroError as error:

@@ -2,13 +2,13 @@
 
 import os
 from contextlib import suppress
-from typing import Any, Optional
+from typing import Any
 
 from ..._logger.status_file import read_status
 from ...errors import RankzeroError
 
 
-def stored_setting(name: str) -> Optional[str]:
+def stored_setting(name: str) -> str | None:
     """From the file of the working directory, or else that of the user."""
     root = os.path.expanduser(os.environ.get("WANDB_DIR") or ".")
     local = os.path.join(root, ".wandb" if os.path.exists(os.path.join(root, ".wandb")) else "wandb")
@@ -17,7 +17,7 @@ def stored_setting(name: str) -> Optional[str]:
     return next(filter(None, (_option_in(path, name) for path in paths)), None)
 
 
-def stored_project(resumed_id: Any) -> Optional[str]:
+def stored_project(resumed_id: Any) -> str | None:
     """The project of a run for which neither the script nor a `WANDB_*` variable names one.
 
     Args:
@@ -31,7 +31,7 @@ def stored_project(resumed_id: Any) -> Optional[str]:
     return None if resumed_id and _is_only_in_default(str(resumed_id), project) else project
 
 
-def _job_project() -> Optional[str]:
+def _job_project() -> str | None:
     """The project that `rankzero run` has from a flag, or from the run that it resumes."""
     with suppress(KeyError, TypeError, ValueError):
         directory = os.path.join(os.environ["RANKZERO_DIR"], os.environ["RANKZERO_RUN"])

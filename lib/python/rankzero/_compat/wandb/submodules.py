@@ -8,13 +8,13 @@ rankzero.wandb has. Invariant: no import fails; what is missing says so when it 
 import sys
 from importlib import import_module
 from types import ModuleType
-from typing import Any, Dict
+from typing import Any
 
 from ..shims import Missing, missing
 from .integrations import FRAMEWORKS, fallback_callback, framework_of
 from .names import Error, errors, telemetry, util
 
-SOME: Dict[str, Any] = {"errors": errors, "telemetry": telemetry, "util": util}
+SOME: dict[str, Any] = {"errors": errors, "telemetry": telemetry, "util": util}
 """Modules with contents of their own; whoever imports one puts it into the place of ours."""
 API_MODULES = ("wandb.apis.public", "wandb.apis.public.api")
 

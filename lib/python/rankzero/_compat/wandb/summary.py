@@ -1,20 +1,11 @@
 """wandb's `run.summary`: the last committed values, assigned values, and aggregates of `define_metric`."""
 
 import threading
+from collections.abc import Callable, Iterator, Mapping, MutableMapping, Sequence
 from contextlib import suppress
 from math import nan
 from typing import (
     Any,
-    Callable,
-    Dict,
-    Iterator,
-    List,
-    Mapping,
-    MutableMapping,
-    Optional,
-    Sequence,
-    Set,
-    Tuple,
 )
 
 from ...types import Run as OurRun
@@ -26,7 +17,7 @@ ON_DEVICE: Any = object()
 
 AGGREGATED = frozenset((float, int))
 
-Path = Tuple[str, ...]
+Path = tuple[str, ...]
 
 
 class Aggregate:
@@ -58,27 +49,27 @@ class SummaryStore:
 
     def __init__(self, run: OurRun, definitions: Definitions) -> None:
         self.run = run
-        self.last: Dict[str, Any] = {}
-        self.row: Dict[str, Any] = {}
+        self.last: dict[str, Any] = {}
+        self.row: dict[str, Any] = {}
         """Logged but not committed. wandb adds a row to the summary when it commits the row."""
-        self.paths: Dict[str, Path] = {}
+        self.paths: dict[str, Path] = {}
         """The keys in nested dicts that a metric name stands for."""
-        self.restored: Set[str] = set()
+        self.restored: set[str] = set()
         """The metrics that a resumed run had before this job."""
         self.lock = threading.RLock()
         """Guards this store and the step of the history."""
         self._definitions = definitions
-        self._assigned: Dict[str, Any] = {}
-        self._outdated: Set[str] = set()
+        self._assigned: dict[str, Any] = {}
+        self._outdated: set[str] = set()
         """Keys whose assigned value the run has stored, and that were logged since."""
-        self._aggregates: Dict[str, Aggregate] = {}
-        self._batch: Dict[Tuple[str, ...], List[Tuple[Any, ...]]] = {}
+        self._aggregates: dict[str, Aggregate] = {}
+        self._batch: dict[tuple[str, ...], list[tuple[Any, ...]]] = {}
         """Committed rows by their names. wandb aggregates every metric, also before it is defined; doing
         that by column keeps it off the hot path."""
         self._batch_values = 0
-        self.inherited: Optional[Callable[[str], Sequence[float]]] = None
+        self.inherited: Callable[[str], Sequence[float]] | None = None
         """In a fork or after a rewind: reads the values of a metric from before this job."""
-        self._completed: Set[str] = set()
+        self._completed: set[str] = set()
 
     def commit(self, row: Mapping[str, Any], step: int) -> None:
         """Call it with `lock` held."""
@@ -105,7 +96,7 @@ class SummaryStore:
                         with suppress(OverflowError):  # An int beyond the range of floats.
                             self._aggregates[name].add(column)
 
-    def _selected(self, name: str, last: Any) -> Dict[str, Any]:
+    def _selected(self, name: str, last: Any) -> dict[str, Any]:
         """The aggregates that `define_metric` selects for a metric."""
         kinds, aggregate = self._definitions.summary_of(name), self._aggregates.get(name)
         if aggregate is None:
@@ -118,9 +109,9 @@ class SummaryStore:
                 aggregate.first = earlier[0]
         return {kind: last if kind == "last" else getattr(aggregate, kind) for kind in kinds}
 
-    def read(self) -> Dict[str, Any]:
+    def read(self) -> dict[str, Any]:
         self._aggregate()
-        tree: Dict[str, Any] = {}
+        tree: dict[str, Any] = {}
         last = dict(self.last)
         arrived = dict(self.run.summary.items()) if any(one is ON_DEVICE for one in last.values()) else {}
         for name, value in last.items():
@@ -162,7 +153,7 @@ class SummaryStore:
                 continue
             self.last[name] = metric["value"]
             known = (saved["first"], saved["min"], saved["max"], metric.get("best", {}).get("value"))
-            numbers: List[Any] = [one for one in (*known, metric["value"]) if type(one) in AGGREGATED]
+            numbers: list[Any] = [one for one in (*known, metric["value"]) if type(one) in AGGREGATED]
             aggregate = self._aggregates[name] = Aggregate(numbers[0])
             aggregate.min, aggregate.max = min(numbers), max(numbers)
         self._assigned.update(assigned)
@@ -215,7 +206,7 @@ class Summary(MutableMapping[str, Any]):
     def keys(self) -> Any:
         return list(self)
 
-    def _as_dict(self) -> Dict[str, Any]:
+    def _as_dict(self) -> dict[str, Any]:
         tree = self._store.read()
         for key in self._path:
             tree = tree.get(key) if isinstance(tree.get(key), dict) else {}
@@ -266,7 +257,7 @@ class Summary(MutableMapping[str, Any]):
         return dict, (self._as_dict(),)
 
 
-def _put(tree: Dict[str, Any], path: Path, value: Any) -> None:
+def _put(tree: dict[str, Any], path: Path, value: Any) -> None:
     for key in path[:-1]:
         if not isinstance(tree.get(key), dict):
             tree[key] = {}

@@ -3,9 +3,10 @@
 import json
 import os
 import sys
+from collections.abc import Callable
 from contextlib import suppress
 from importlib import import_module
-from typing import Any, Callable, Optional
+from typing import Any
 
 from ..._base.messages import say_line
 from ..._rank.supervisor_env import MARK
@@ -54,7 +55,7 @@ def _sweep(config_yaml_or_sweep_id: str, **options: Any) -> None:
     )
 
 
-def _agent(sweep_id: str, count: Optional[int] = None, project: Optional[str] = None, **_: Any) -> None:
+def _agent(sweep_id: str, count: int | None = None, project: str | None = None, **_: Any) -> None:
     started = sweeps.run_agent(sweep_id, None, count, lambda: None, project)
     if not started:
         _discard_run()

@@ -9,14 +9,15 @@ import subprocess
 import sys
 import tempfile
 import threading
-from typing import Any, List, Mapping
+from collections.abc import Mapping
+from typing import Any
 
 from .names import Error
 
 DEFAULT = ("${env}", "${interpreter}", "${program}", "${args}")
 
 
-def command_of(config: Mapping[str, Any], values: Mapping[str, Any], json_file: str) -> List[str]:
+def command_of(config: Mapping[str, Any], values: Mapping[str, Any], json_file: str) -> list[str]:
     """Expands W&B's macros. Each value stays one argument, and no shell reads it."""
     pairs = ["%s=%s" % pair for pair in values.items()]
     macros = {
@@ -36,7 +37,7 @@ def command_of(config: Mapping[str, Any], values: Mapping[str, Any], json_file: 
         "args_json": [json.dumps(values)],
         "args_json_file": [json_file],
     }
-    words: List[str] = []
+    words: list[str] = []
     for given in config.get("command") or DEFAULT:
         word = re.sub(r"\$\{envvar:(\w*)\}", lambda found: os.environ.get(found[1], found[1]), str(given))
         macro = re.fullmatch(r"\$\{(\w+)\}", word)

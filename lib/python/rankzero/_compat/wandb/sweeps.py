@@ -3,8 +3,9 @@
 import os
 import threading
 import traceback
+from collections.abc import Callable, Mapping
 from itertools import islice
-from typing import Any, Callable, Dict, Mapping, Optional
+from typing import Any
 
 from ..._base.digest import digest_of
 from ..._base.values import plain
@@ -19,13 +20,13 @@ NEEDS_SERVER = ("early_terminate", "scheduler", "controller")
 FIRST_FAILURES_MAX = 5
 """As in wandb, a program that fails so often from the start ends its agent."""
 
-_turns: Dict[int, Any] = {}
+_turns: dict[int, Any] = {}
 """By process ID. wandb has one current run per process, so agents in threads take turns."""
 trial = of_parent = inherited()
 """The running trial, and the one in which this process was started."""
 
 
-def sweep(sweep: Any = None, entity: Any = None, project: Optional[str] = None, *_: Any, **__: Any) -> str:
+def sweep(sweep: Any = None, entity: Any = None, project: str | None = None, *_: Any, **__: Any) -> str:
     """Its ID, the same on all ranks. Raises Error if the configuration is invalid."""
     config = plain(dict((sweep() if callable(sweep) else sweep) or {}))
     config["parameters"] = with_numbers(config.get("parameters"))
@@ -39,11 +40,11 @@ def sweep(sweep: Any = None, entity: Any = None, project: Optional[str] = None, 
 
 def run_agent(
     sweep_id: str,
-    function: Optional[Callable[[], Any]],
-    count: Optional[int],
+    function: Callable[[], Any] | None,
+    count: int | None,
     finish: Callable[..., Any],
-    project: Optional[str] = None,
-) -> Optional[int]:
+    project: str | None = None,
+) -> int | None:
     """`wandb.agent()`. `finish` is `wandb.finish`. An exception fails its trial, and the sweep continues.
 
     Returns the number of trials, or None if the sweep cannot run.
@@ -61,10 +62,10 @@ def run_agent(
 
 def _run_trials(
     search: searches.Search,
-    function: Optional[Callable[[], Any]],
-    count: Optional[int],
+    function: Callable[[], Any] | None,
+    count: int | None,
     finish: Callable[..., Any],
-    project: Optional[str],
+    project: str | None,
 ) -> int:
     key = search.key
     started = failed = 0
@@ -83,7 +84,7 @@ def _run_trials(
     return started
 
 
-def _goals_of(config: Mapping[str, Any]) -> Dict[str, str]:
+def _goals_of(config: Mapping[str, Any]) -> dict[str, str]:
     metric = config.get("metric")
     if not isinstance(metric, Mapping) or not metric.get("name"):
         return {}

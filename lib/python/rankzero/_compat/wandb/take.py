@@ -5,7 +5,7 @@ from importlib import import_module
 from importlib.machinery import ModuleSpec
 from importlib.util import find_spec
 from types import ModuleType
-from typing import Any, Optional
+from typing import Any
 
 from ..._base.interrupts import is_foreign
 from ..._diagnosis.imports import when_imported
@@ -58,7 +58,7 @@ def _import_quietly(name: str) -> ModuleType:
             vars(stream).pop("write", None)
 
 
-def _tap(wandb: ModuleType, is_beside: bool) -> Optional[str]:
+def _tap(wandb: ModuleType, is_beside: bool) -> str | None:
     """Installs the tap, or returns why it cannot be installed."""
     from .tap import hooks, local
     from .tap.patching import first_missing
@@ -89,7 +89,7 @@ def _stand_in() -> ModuleType:
 class _Submodules:
     """Finds and loads the stand-in's `wandb.*` modules."""
 
-    def find_spec(self, name: str, path: Any = None, target: Any = None) -> Optional[ModuleSpec]:
+    def find_spec(self, name: str, path: Any = None, target: Any = None) -> ModuleSpec | None:
         loader: Any = self
         return ModuleSpec(name, loader) if name.startswith("wandb.") and name != "wandb.__main__" else None
 

@@ -7,11 +7,12 @@ several processes and ranks, which agree through links in the trial's folder.
 import json
 import os
 import re
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from itertools import count
 from tempfile import TemporaryDirectory
 from time import monotonic, sleep
-from typing import Any, Dict, Iterator, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 from ..._base.process import read_facts
 from ..._base.settings import is_switched_off
@@ -32,18 +33,18 @@ class Turn(NamedTuple):
 
     opens: bool = False
     joins_parent: bool = False
-    resumes: Optional[str] = None
+    resumes: str | None = None
     """rankzero's ID of the finished run."""
 
 
 class Trial(NamedTuple):
     sweep_id: str
-    values: Dict[str, Any]
-    project: Optional[str]
+    values: dict[str, Any]
+    project: str | None
     run_id: str
     folder: str
     is_function: bool
-    goals: Optional[Dict[str, str]] = None
+    goals: dict[str, str] | None = None
     """`min` or `max`, by the name of the metric that the sweep optimizes."""
 
     def mark(self, name: str, text: str = "yes") -> bool:
@@ -53,7 +54,7 @@ class Trial(NamedTuple):
             return True
         return False
 
-    def read(self, name: str) -> Optional[str]:
+    def read(self, name: str) -> str | None:
         with suppress(OSError):
             return os.readlink(os.path.join(self.folder, name))
         return None
@@ -81,7 +82,7 @@ class Trial(NamedTuple):
         marks = ((call, "%s-%d" % (call, rank)) for call in calls)
         return next(call for call, mark in marks if self.mark(mark) or self.read(mark) is None)
 
-    def _ranks(self) -> Dict[str, Optional[str]]:
+    def _ranks(self) -> dict[str, str | None]:
         """The process ID of each rank that has opened the run."""
         with suppress(OSError):
             names = [name for name in os.listdir(self.folder) if name.startswith("opened-")]
@@ -99,20 +100,20 @@ class Trial(NamedTuple):
             sleep(POLL_S)
 
 
-def logging_parent() -> Optional[int]:
+def logging_parent() -> int | None:
     """The ID of the process above this one that has an open run."""
     owner = parse_owner(with_mark(dict(os.environ)), read_facts())
     return None if owner is None or owner.pid == os.getpid() else owner.pid
 
 
-def inherited() -> Optional[Trial]:
+def inherited() -> Trial | None:
     with suppress(KeyError, TypeError, ValueError):
         return Trial(*json.loads(os.environ[VARIABLE]))
     return None
 
 
 @contextmanager
-def variables_of(trial: Trial) -> Iterator[Dict[str, str]]:
+def variables_of(trial: Trial) -> Iterator[dict[str, str]]:
     """The environment of a trial. Without a runs directory, its parameter file is temporary."""
     variables = {VARIABLE: json.dumps(trial), "WANDB_SWEEP_ID": trial.sweep_id, "WANDB_RUN_ID": trial.run_id}
     path = temporary = None
@@ -133,7 +134,7 @@ def variables_of(trial: Trial) -> Iterator[Dict[str, str]]:
             temporary.cleanup()
 
 
-def _write_parameters(folder: str, values: Dict[str, Any]) -> str:
+def _write_parameters(folder: str, values: dict[str, Any]) -> str:
     entries = {"wandb_version": 1, **{name: {"value": value} for name, value in values.items()}}
     # JSON is YAML, except that PyYAML reads 1e-05 as a string.
     text = re.sub(

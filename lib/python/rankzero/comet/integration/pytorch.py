@@ -1,9 +1,10 @@
 """A stand-in for `comet_ml.integration.pytorch`."""
 
 import pickle
+from collections.abc import Callable
 from importlib import import_module
 from itertools import count
-from typing import Any, Callable, Dict, Optional
+from typing import Any
 
 from ..._compat.comet import models
 from ..._compat.comet.experiment import Experiment, get_running_experiment
@@ -18,7 +19,7 @@ def log_model(
     experiment: Experiment,
     model: Any,
     model_name: str,
-    metadata: Optional[Dict[str, Any]] = None,
+    metadata: dict[str, Any] | None = None,
     pickle_module: Any = None,
     **torch_save_args: Any,
 ) -> None:

@@ -1,7 +1,7 @@
 """A stand-in for `comet_ml.integration.sklearn`."""
 
 from importlib import import_module
-from typing import Any, Dict, Optional
+from typing import Any
 
 from ..._compat.comet import models
 from ..._compat.comet.experiment import Experiment
@@ -16,7 +16,7 @@ def log_model(
     experiment: Experiment,
     model_name: str,
     model: Any,
-    metadata: Optional[Dict[str, Any]] = None,
+    metadata: dict[str, Any] | None = None,
     persistence_module: Any = None,
     **dump_args: Any,
 ) -> None:

@@ -1,7 +1,8 @@
 """A read-only `wandb.Api` for the runs directory."""
 
 import os
-from typing import Any, List, Mapping, Optional, Tuple
+from collections.abc import Mapping
+from typing import Any
 
 from ...._base import active_run
 from ....types import SilentRun
@@ -30,13 +31,13 @@ class Api:
             return Missing("wandb.Api()")
         return super().__new__(cls)
 
-    def __init__(self, overrides: Optional[Mapping[str, Any]] = None, *_: Any, **__: Any) -> None:
+    def __init__(self, overrides: Mapping[str, Any] | None = None, *_: Any, **__: Any) -> None:
         given = overrides or {}
         self.default_entity: str = given.get("entity") or os.environ.get("WANDB_ENTITY") or "local"
-        self._project: Optional[str] = given.get("project") or os.environ.get("WANDB_PROJECT")
+        self._project: str | None = given.get("project") or os.environ.get("WANDB_PROJECT")
 
     def runs(
-        self, path: Optional[str] = None, filters: Any = None, order: Optional[str] = None, *_: Any, **__: Any
+        self, path: str | None = None, filters: Any = None, order: str | None = None, *_: Any, **__: Any
     ) -> Runs:
         """Lists the runs of a project, oldest first.
 
@@ -90,7 +91,7 @@ class Api:
             runs = [Run(one, entity) for one in Listing("wandb").runs if not one.listed.get("archived")]
             return Sweep(search, progress, Runs(run for run in runs if run._sweep_id == key))
 
-    def artifact(self, name: str, type: Optional[str] = None) -> Any:
+    def artifact(self, name: str, type: str | None = None) -> Any:
         """Returns an artifact version, without recording lineage. Raises `CommError` if there is none.
 
         Args:
@@ -100,7 +101,7 @@ class Api:
         full = "%s/%s" % (self._project, name) if self._project and "/" not in name else name
         return find_artifact(active_run.get() or SilentRun(0, 1, 0, ""), full.strip("/"), type)
 
-    def _parse(self, path: str, kind: str) -> Tuple[str, Optional[str], str]:
+    def _parse(self, path: str, kind: str) -> tuple[str, str | None, str]:
         """The entity, the project and the ID."""
         parts = str(path).strip("/").split("/")
         if len(parts) > 2 and parts[-2] == kind:
@@ -114,7 +115,7 @@ class Api:
         return missing("wandb", "Api." + name)
 
 
-def _in_project(runs: List[StoredRun], project: Optional[str]) -> List[StoredRun]:
+def _in_project(runs: list[StoredRun], project: str | None) -> list[StoredRun]:
     """wandb makes up a project for a run that has none, so any project finds such a run."""
     named = [one for one in runs if project in (None, one.listed["project"])]
     return named or [one for one in runs if one.listed["project"] == DEFAULT_PROJECT]

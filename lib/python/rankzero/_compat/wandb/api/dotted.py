@@ -1,9 +1,9 @@
 """wandb joins the keys of a nested metric with dots, and `rankzero.Run.log()` with slashes."""
 
-from typing import Collection, Optional
+from collections.abc import Collection
 
 
-def stored_name(key: object, names: Collection[str]) -> Optional[str]:
+def stored_name(key: object, names: Collection[str]) -> str | None:
     """The name that `key` stands for. An exact match wins, and a slash of the script's own stays a slash."""
     if not isinstance(key, str):
         return None

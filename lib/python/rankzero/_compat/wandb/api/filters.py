@@ -2,8 +2,9 @@
 
 import operator
 import re
+from collections.abc import Callable, Mapping
 from numbers import Real
-from typing import Any, Callable, Dict, List, Mapping, Optional, Tuple
+from typing import Any
 
 from ...shims import say_once
 from ..artifacts import comm_error
@@ -25,7 +26,7 @@ FIELDS = {
 }
 """The attribute of a run that each field stands for."""
 TREES = {"config": "config", "summary_metrics": "summary", "summary": "summary"}
-ORDERINGS: Dict[str, Callable[[Any, Any], Any]] = {
+ORDERINGS: dict[str, Callable[[Any, Any], Any]] = {
     "$gt": operator.gt,
     "$gte": operator.ge,
     "$lt": operator.lt,
@@ -42,7 +43,7 @@ def compile_filter(query: Any) -> Test:
     return lambda run: all(test(run) for test in tests)
 
 
-def ordered(runs: List[Any], order: Optional[str]) -> List[Any]:
+def ordered(runs: list[Any], order: str | None) -> list[Any]:
     """`runs` are oldest first. Those without a value come last."""
     field = (order or "created_at").lstrip("+-")
     is_descending = (order or "").startswith("-")
@@ -106,11 +107,11 @@ def _scalar_test(name: str, operand: Any) -> Test:
 
 def _kind(value: Any) -> str:
     """Only values of one kind compare, so that `True` is not `1`."""
-    kinds: List[Tuple[str, Any]] = [("bool", bool), ("number", Real), ("text", str)]
+    kinds: list[tuple[str, Any]] = [("bool", bool), ("number", Real), ("text", str)]
     return next((name for name, types in kinds if isinstance(value, types)), "other")
 
 
-def _as_list(name: str, operand: Any) -> List[Any]:
+def _as_list(name: str, operand: Any) -> list[Any]:
     if not isinstance(operand, (list, tuple, set)):
         raise comm_error("%s has the value %r, so no runs are listed. Pass a list." % (name, operand))
     return list(operand)
@@ -121,7 +122,7 @@ def _unsupported(name: str) -> Test:
     return lambda _: False
 
 
-def _reader_of(field: str) -> Optional[Callable[[Any], Any]]:
+def _reader_of(field: str) -> Callable[[Any], Any] | None:
     """Returns the value of a field in a run, or None if the run has none."""
     if field in FIELDS:
         return operator.attrgetter(FIELDS[field])

@@ -1,7 +1,7 @@
 """wandb's history: one row per step, joined from the series of a stored run."""
 
+from collections.abc import Sequence
 from itertools import chain, repeat
-from typing import Dict, List, Optional, Sequence
 
 from ...stored_runs import Json, Series, Steps, StoredRun
 from .dotted import stored_name
@@ -9,7 +9,7 @@ from .dotted import stored_name
 TIMES = ("_runtime", "_timestamp")
 
 
-def rows_of(run: StoredRun, keys: Optional[Sequence[str]], steps: Steps = None) -> List[Json]:
+def rows_of(run: StoredRun, keys: Sequence[str] | None, steps: Steps = None) -> list[Json]:
     """The rows that have all `keys`, with only those and `_step`. Without keys, all rows whole."""
     metrics = run.metrics()
     asked = [key for key in keys or metrics if key != "_step" and key not in TIMES]
@@ -27,10 +27,10 @@ def rows_of(run: StoredRun, keys: Optional[Sequence[str]], steps: Steps = None) 
     return [row for row in _joined(every, wanted) if len(row) > len(wanted)]
 
 
-def _joined(every: List[int], series: Dict[str, Series]) -> List[Json]:
+def _joined(every: list[int], series: dict[str, Series]) -> list[Json]:
     """Most series have a value at every step. Rows start with those keys, so that they need not grow."""
     dense = {name: one.values for name, one in series.items() if len(one.steps) == len(every)}
-    rows: List[Json] = list(map(dict.copy, repeat(dict.fromkeys(("_step", *dense)), len(every))))
+    rows: list[Json] = list(map(dict.copy, repeat(dict.fromkeys(("_step", *dense)), len(every))))
     for name, values in {"_step": every, **dense}.items():
         for row, value in zip(rows, values):
             row[name] = value
@@ -43,8 +43,8 @@ def _joined(every: List[int], series: Dict[str, Series]) -> List[Json]:
 
 
 def _times(
-    run: StoredRun, metrics: Dict[str, Json], series: Dict[str, Series], every: List[int], steps: Steps
-) -> Dict[str, Series]:
+    run: StoredRun, metrics: dict[str, Json], series: dict[str, Series], every: list[int], steps: Steps
+) -> dict[str, Series]:
     """Only points have a time, and there is one per rank."""
     parts = list(run.times({name: metrics[name] for name in _covering(series, every)}, steps).values())
     if len(parts) == 1 and parts[0].steps == every:
@@ -60,7 +60,7 @@ def _times(
     }
 
 
-def _covering(series: Dict[str, Series], every: List[int]) -> List[str]:
+def _covering(series: dict[str, Series], every: list[int]) -> list[str]:
     """A few metrics that together have all steps."""
     names = sorted(series, key=lambda name: -len(series[name].steps))
     if every and len(series[names[0]].steps) == len(every):
@@ -73,7 +73,7 @@ def _covering(series: Dict[str, Series], every: List[int]) -> List[str]:
     return covering
 
 
-def sampled(rows: List[Json], samples: int) -> List[Json]:
+def sampled(rows: list[Json], samples: int) -> list[Json]:
     """Evenly spread, with the first and the last row."""
     if len(rows) <= samples:
         return rows

@@ -3,10 +3,11 @@
 import os
 import re
 import time
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from functools import cached_property
 from importlib import import_module
-from typing import Any, Iterator, List, Optional, TextIO
+from typing import Any, TextIO
 
 from ...._base import active_run
 from ...._logger.settling import settle
@@ -43,7 +44,7 @@ class _Readable:
     id: str
 
     @property
-    def path(self) -> List[str]:
+    def path(self) -> list[str]:
         return [self.entity, self.project, self.id]
 
     @property
@@ -54,7 +55,7 @@ class _Readable:
     def history(
         self,
         samples: int = 500,
-        keys: Optional[List[str]] = None,
+        keys: list[str] | None = None,
         x_axis: str = "_step",
         pandas: bool = True,
         stream: str = "default",
@@ -68,7 +69,7 @@ class _Readable:
             pandas: Whether to return a DataFrame, if pandas is installed.
             stream: Only `default` is supported.
         """
-        rows: List[Json] = []
+        rows: list[Json] = []
         if stream == "default":
             rows = sampled(self._rows([x_axis, *_checked(keys)] if keys else None), int(samples))
         else:
@@ -81,13 +82,13 @@ class _Readable:
 
     def scan_history(
         self,
-        keys: Optional[List[str]] = None,
+        keys: list[str] | None = None,
         page_size: Any = None,
-        min_step: Optional[int] = None,
-        max_step: Optional[int] = None,
+        min_step: int | None = None,
+        max_step: int | None = None,
         *_: Any,
         **__: Any,
-    ) -> List[Json]:
+    ) -> list[Json]:
         """Returns all rows.
 
         Args:
@@ -99,7 +100,7 @@ class _Readable:
         first, last = max(0, int(min_step or 0)), None if max_step is None else int(max_step) - 1
         return [] if last is not None and last < first else self._rows(keys and _checked(keys), (first, last))
 
-    def _rows(self, keys: Optional[List[str]], steps: Steps = None) -> List[Json]:
+    def _rows(self, keys: list[str] | None, steps: Steps = None) -> list[Json]:
         with reading():
             return rows_of(self._stored, keys, steps)
 
@@ -112,8 +113,8 @@ class _Readable:
         return File(self, name)
 
     def files(
-        self, names: Optional[List[str]] = None, pattern: Optional[str] = None, *_: Any, **__: Any
-    ) -> List["File"]:
+        self, names: list[str] | None = None, pattern: str | None = None, *_: Any, **__: Any
+    ) -> list["File"]:
         """Returns the saved files and media, sorted by name.
 
         Args:
@@ -132,7 +133,7 @@ class _Readable:
             if (name in wanted if wanted else re.fullmatch(like, name, re.DOTALL))
         ]
 
-    def logged_artifacts(self, *_: Any, **__: Any) -> List[Any]:
+    def logged_artifacts(self, *_: Any, **__: Any) -> list[Any]:
         """Returns the artifact versions that the run has logged."""
         with reading():
             run = active_run.get() or SilentRun(0, 1, 0, "")
@@ -148,7 +149,7 @@ class _Readable:
         return "<Run %s (%s)>" % ("/".join(self.path), self.state)
 
 
-def _checked(keys: Any) -> List[str]:
+def _checked(keys: Any) -> list[str]:
     if not isinstance(keys, (list, tuple)) or not all(isinstance(key, str) for key in keys):
         raise comm_error("keys is %r, so no rows are read. Pass a list of strings." % (keys,))
     return list(keys)
@@ -160,12 +161,12 @@ class Run(_Readable):
     def __init__(self, stored: StoredRun, entity: str) -> None:
         listed, others = stored.listed, stored.listed.get("others", {})
         self._stored = stored
-        self._sweep_id: Optional[str] = others.get("sweep_id") or listed["group"]
+        self._sweep_id: str | None = others.get("sweep_id") or listed["group"]
         self.entity = entity
         self.project = listed["project"]
-        self.group: Optional[str] = listed["group"]
-        self.tags: List[str] = listed["tags"]
-        self.job_type: Optional[str] = others.get("job_type")
+        self.group: str | None = listed["group"]
+        self.tags: list[str] = listed["tags"]
+        self.job_type: str | None = others.get("job_type")
         self.config: Json = listed["params"]
         self.created_at = _iso(listed["startedAt"] / 1000 if listed["startedAt"] else None)
         status = listed["status"] if listed["state"] == "ended" else None
@@ -187,13 +188,13 @@ class Run(_Readable):
             return summary_of(self._stored)
 
 
-class Runs(List[Run]):
+class Runs(list[Run]):
     """A list of runs, as wandb's `apis.public.Runs`."""
 
     def histories(
         self,
         samples: int = 500,
-        keys: Optional[List[str]] = None,
+        keys: list[str] | None = None,
         x_axis: str = "_step",
         format: str = "default",
         stream: str = "default",
@@ -232,8 +233,8 @@ class OpenRun(_Readable):
         self.entity, self.project, self.id = entity, project, session.id
         self.name: str = session.run._known_name() or described["name"] or session.id
         self.state = "running"
-        self.group: Optional[str] = described["group"]
-        self.tags: List[str] = list(described["tags"])
+        self.group: str | None = described["group"]
+        self.tags: list[str] = list(described["tags"])
         self.job_type = session.job_type
         self.config: Json = dict(session.run.config)
         self.summary = Summary(session.summary._as_dict())
@@ -249,14 +250,14 @@ class OpenRun(_Readable):
         return found
 
 
-def _iso(seconds: Optional[float]) -> Optional[str]:
+def _iso(seconds: float | None) -> str | None:
     return None if seconds is None else time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds))
 
 
 class File:
     """A file that a run has saved."""
 
-    def __init__(self, run: _Readable, name: str, size: Optional[int] = None) -> None:
+    def __init__(self, run: _Readable, name: str, size: int | None = None) -> None:
         self._run = run
         self.name = name
         self._size = size

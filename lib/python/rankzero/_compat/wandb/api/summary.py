@@ -2,7 +2,7 @@
 
 import os
 import re
-from typing import Any, Dict, List
+from typing import Any
 
 from ...shims import missing
 from ...stored_runs import Json, StoredRun, as_logged
@@ -12,7 +12,7 @@ from .dotted import stored_name
 MEDIA = ("image", "audio", "video", "html", "table")
 
 
-class Summary(Dict[str, Any]):
+class Summary(dict[str, Any]):
     """A dict with attribute access, also to nested values. It finds `a/b` as `a.b` too."""
 
     @property
@@ -48,7 +48,7 @@ def summary_of(run: StoredRun) -> Summary:
     values.update(
         (name, as_logged(one["value"])) for name, one in metrics.items() if one["value"] is not None
     )
-    aggregates: Dict[str, Json] = {}
+    aggregates: dict[str, Json] = {}
     for entry in status.get("summary", ()):
         name, _, kind = entry["key"].rpartition(".")
         if name in metrics and kind in SUMMARIES:
@@ -69,7 +69,7 @@ def last_step(run: StoredRun) -> int:
     return max((int(one["step"]) for one in run.metrics().values()), default=-1)
 
 
-def _media(assets: List[Json]) -> Json:
+def _media(assets: list[Json]) -> Json:
     """The keys under which media was logged. An item of a list is `key/0`, and a cell `table/0/column`."""
     kinds = {os.path.splitext(one["name"])[0]: one["type"] for one in assets if one["type"] in MEDIA}
     keys: Json = {}

@@ -5,9 +5,10 @@ These hooks serve both `--take wandb` and `--take wandb+`. With `+`, wandb's own
 
 import os
 import threading
+from collections.abc import Callable
 from functools import partial
 from importlib import import_module
-from typing import Any, Callable, Dict
+from typing import Any
 
 from ...._logger.marks import CountedStep
 from ...shims import say_once
@@ -87,7 +88,7 @@ def _open(is_beside: bool, original: Callable[..., Any], run: Any, run_record: A
         report("init()", error)
 
 
-def _record(run: Any, options: Dict[str, Any], is_beside: bool) -> None:
+def _record(run: Any, options: dict[str, Any], is_beside: bool) -> None:
     recorder = Recorder(run, options, is_beside)
     try:
         if not is_beside:

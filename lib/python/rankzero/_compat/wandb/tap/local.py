@@ -4,9 +4,10 @@ Every run is an offline run to wandb, whose service connection is replaced.
 """
 
 import os
+from collections.abc import Callable
 from contextlib import nullcontext
 from itertools import count
-from typing import Any, Callable, List, Optional
+from typing import Any
 
 from ...._base.patches import replace
 from ...._base.settings import is_switched_off
@@ -180,7 +181,7 @@ def _set_provisional_id(_: Any, settings: Any) -> None:
 def _fast_log(original: Callable[..., None]) -> Callable[..., None]:
     """wandb's decorators and telemetry around `log()` cost more than recording the values."""
 
-    def log(self: Any, data: Any, step: Any = None, commit: Optional[bool] = None, **more: Any) -> None:
+    def log(self: Any, data: Any, step: Any = None, commit: bool | None = None, **more: Any) -> None:
         recorder = self.__dict__.get(ATTRIBUTE)
         if recorder is None or more or self._is_finished or type(data) is not dict:
             return original(self, data, step, commit, **more)
@@ -243,7 +244,7 @@ def _restore(run: Any, name: str, run_path: Any = None, replace: bool = False, r
     return restore(recorder.session.run, name, other, replace, root or run.dir)
 
 
-def _link_artifact(run: Any, artifact: Any, target_path: str, aliases: Optional[List[str]] = None) -> Any:
+def _link_artifact(run: Any, artifact: Any, target_path: str, aliases: list[str] | None = None) -> Any:
     say_once("wandb", "link_artifact()", "there is no registry, so the artifact is only stored with the run")
     if artifact.is_draft() and not artifact._final:
         run.log_artifact(artifact, aliases=aliases)
@@ -251,7 +252,7 @@ def _link_artifact(run: Any, artifact: Any, target_path: str, aliases: Optional[
 
 
 def _link_model(
-    run: Any, path: Any, registered_model_name: str, name: Optional[str] = None, aliases: Any = None
+    run: Any, path: Any, registered_model_name: str, name: str | None = None, aliases: Any = None
 ) -> Any:
     say_once("wandb", "link_model()", "there is no registry, so the model is only stored with the run")
     return run.log_artifact(path, name=name or registered_model_name, type="model", aliases=aliases)

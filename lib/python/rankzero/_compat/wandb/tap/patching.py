@@ -1,7 +1,8 @@
 """Wrappers for functions of the installed wandb. An error in rankzero's part only causes a warning."""
 
+from collections.abc import Callable, Iterable
 from importlib import import_module
-from typing import Any, Callable, Iterable, Optional
+from typing import Any
 
 from ...._base.interrupts import is_foreign
 from ...._base.patches import replace
@@ -20,7 +21,7 @@ def find(path: str) -> Any:
     return found
 
 
-def first_missing(paths: Iterable[str]) -> Optional[str]:
+def first_missing(paths: Iterable[str]) -> str | None:
     return next((path for path in paths if find(path) is None), None)
 
 

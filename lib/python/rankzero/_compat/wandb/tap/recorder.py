@@ -1,6 +1,7 @@
 """Translates the calls of one real `wandb.Run` into calls of its `Session`."""
 
-from typing import Any, Dict, Mapping, Optional
+from collections.abc import Mapping
+from typing import Any, Optional
 
 from ...._logger.marks import CountedStep
 from .. import artifacts, media
@@ -16,11 +17,11 @@ GOALS = {1: "minimize", 2: "maximize"}
 
 def recorder_of(run: Any) -> Optional["Recorder"]:
     """None for a disabled run, and until `wandb.init()` has opened the session."""
-    recorder: Optional[Recorder] = run.__dict__.get(ATTRIBUTE)
+    recorder: Recorder | None = run.__dict__.get(ATTRIBUTE)
     return recorder
 
 
-def options_of(settings: Any, *given: Any) -> Dict[str, Any]:
+def options_of(settings: Any, *given: Any) -> dict[str, Any]:
     """The arguments for `Session.open()`.
 
     Args:
@@ -31,7 +32,7 @@ def options_of(settings: Any, *given: Any) -> Dict[str, Any]:
     def explicit(name: str) -> Any:
         return next(filter(None, (getattr(each, name, None) for each in given)), None)
 
-    def moment(value: Any) -> Optional[str]:
+    def moment(value: Any) -> str | None:
         return None if value is None else "%s?_step=%d" % (value.run, value.value)
 
     return {
@@ -64,10 +65,10 @@ class Recorder:
         self.log = self.session.log
         self.mode = options.get("mode")
         self.entity = options.get("entity")
-        self.error: Optional[BaseException] = None
+        self.error: BaseException | None = None
         """What ended the `with` block of the run."""
         self._is_beside = is_beside
-        self._files: Optional[SavedFiles] = None
+        self._files: SavedFiles | None = None
         self._described = _described(run._settings)
 
     def keep_files(self, run: Any, folder: str) -> None:
@@ -76,7 +77,7 @@ class Recorder:
         self._files = SavedFiles(self.session.run, folder)
         self.session.before_finish.append(self._files._keep_rest)
 
-    def history(self, data: Any, step: Any = None, commit: Optional[bool] = None) -> None:
+    def history(self, data: Any, step: Any = None, commit: bool | None = None) -> None:
         self.log(data, step, commit)
 
     def config(self, key: Any = None, val: Any = None, data: Any = None) -> None:
@@ -132,7 +133,7 @@ class Recorder:
             is_partial=not options.get("finalize", True),
         )
 
-    def finish(self, exit_code: Optional[int] = None) -> None:
+    def finish(self, exit_code: int | None = None) -> None:
         if isinstance(self.error, SystemExit):
             # wandb reports 1 for any exception that leaves the `with` block, even `sys.exit(0)`.
             self.session.finish(None, self.error if self.error.code else None)
@@ -140,7 +141,7 @@ class Recorder:
             self.session.finish(exit_code, self.error)
 
 
-def _public(config: Mapping[str, Any]) -> Dict[str, Any]:
+def _public(config: Mapping[str, Any]) -> dict[str, Any]:
     artifact = find(":Artifact")
     return {
         key: value.name if isinstance(value, artifact) else value
@@ -149,5 +150,5 @@ def _public(config: Mapping[str, Any]) -> Dict[str, Any]:
     }
 
 
-def _described(settings: Any) -> Dict[str, Any]:
+def _described(settings: Any) -> dict[str, Any]:
     return {"name": settings.run_name, "tags": settings.run_tags, "notes": settings.run_notes}

@@ -1,6 +1,7 @@
 """Takes the place of the connection to wandb-core: it answers every request at once and starts nothing."""
 
-from typing import Any, Callable, Optional
+from collections.abc import Callable
+from typing import Any
 
 from ...shims import say_once
 from ..session import active
@@ -28,10 +29,10 @@ class Answer:
     def map(self, function: Callable[[Any], Any]) -> "Answer":
         return Answer(function(self._result))
 
-    def wait_or(self, timeout: Optional[float] = None) -> Any:
+    def wait_or(self, timeout: float | None = None) -> Any:
         return self._result
 
-    async def wait_async(self, timeout: Optional[float] = None) -> Any:
+    async def wait_async(self, timeout: float | None = None) -> Any:
         return self._result
 
     def cancel(self, *_: Any) -> None:
@@ -91,7 +92,7 @@ class Service:
 
     api_init_request = api_request
 
-    def teardown(self, exit_code: Optional[int]) -> None:
+    def teardown(self, exit_code: int | None) -> None:
         """`wandb.teardown()` ends the runs that are still open."""
         for session in list(active):
             guarded("teardown()", session.finish, exit_code)

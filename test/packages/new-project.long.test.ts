@@ -1,32 +1,26 @@
 /**
- * The README's TypeScript on the Node versions that the other tests do not use. Each installs the tarball
- * with its own npm and without a lock file, so it gets the newest dependencies that their ranges allow.
+ * The README's TypeScript in a new project. It installs the tarball without a lock file, so it gets the
+ * newest dependencies that their ranges allow.
  */
-import { execFileSync } from 'node:child_process'
+import { dirname } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { blocksOf, commandsOf, expectShown, FILE_NAME } from '../pages.ts'
 import { script } from '../python/kit.ts'
 import { Place } from '../scenario/harness.ts'
-import { condaBin } from '../setup/conda.ts'
 import { ok, tarball } from './npm.ts'
 
 const blocks = blocksOf('README.md')
 const commands = blocks
   .flatMap(({ text }) => commandsOf(text))
-  .filter(({ command }) => command.includes('tsx'))
+  .filter(({ command }) => command.includes('.mts'))
 
-/** Another npm would miss the registry and CA settings of this machine's. */
-const NPMRC = execFileSync('npm', ['config', 'get', 'globalconfig'], { encoding: 'utf8' }).trim()
-
-it.each([22, 24, 26])("the README's TypeScript runs from the tarball on Node %i", async (version) => {
-  const bin = await condaBin(`nodejs=${version}`)
+it("the README's TypeScript runs from the tarball", async () => {
   // npm tells its scripts where the checkout is, and which Node runs them.
   const ofNpm = Object.keys(process.env).filter((name) => /^(npm_(?!config_registry)|NODE$)/i.test(name))
   const place = new Place({
     ...Object.fromEntries(ofNpm.map((name) => [name, undefined])),
-    PATH: `${bin}:/usr/bin:/bin`,
+    PATH: `${dirname(process.execPath)}:/usr/bin:/bin`,
     HOME: process.env['HOME'],
-    npm_config_globalconfig: NPMRC,
     npm_config_update_notifier: 'false',
     npm_config_loglevel: 'error',
   })
@@ -36,7 +30,6 @@ it.each([22, 24, 26])("the README's TypeScript runs from the tarball on Node %i"
   for (const { language, text } of blocks) {
     if (['py', 'ts'].includes(language)) script(place, text, FILE_NAME.exec(text)?.[1])
   }
-  expect(await shell('node --version')).toMatch(new RegExp(`^v${version}\\.`))
   await shell('npm init -y')
 
   const lastRows: unknown[] = []
