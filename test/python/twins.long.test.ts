@@ -70,7 +70,7 @@ itInEachPython('both twins write the same bytes for the same calls', async (prog
     },
   )) as Played[]
   // All cases in one process, as its start costs more than a case.
-  const cases = await fc.sample(aCase, { seed: 1, numRuns: program === PYTHON ? 40 : 8, unbiased: true })
+  const cases = await fc.sample(fc.noBias(aCase), { seed: 1, numRuns: program === PYTHON ? 40 : 8 })
   const compiled = play('1', cases)
   const pure = play('0', cases.map((each, i) => ({ ...each, times: compiled[i]?.times })))
   compiled.forEach(({ states }, i) => { expect(states, `case ${i}`).toEqual(pure[i]?.states) })

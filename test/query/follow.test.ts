@@ -20,6 +20,7 @@ const exported = (ledger: Ledger, metric?: string) =>
 /** What happens at each cut of the ledger. `kept`: the share of its events that a restarted consumer has. */
 const incidents = fc.iterator(
   fc.record({ isKilled: fc.boolean(), isIndexed: fc.boolean(), kept: fc.option(fc.nat(100), { freq: 2 }) }),
+  { minLength: Infinity },
 )
 
 it('under rewinds, late values, a killed aggregator and restarts from any cursor', async () => {
@@ -29,7 +30,7 @@ it('under rewinds, late values, a killed aggregator and restarts from any cursor
     const events: RunEvent[] = []
     let follower = new Follower(ledger, wanted)
     for (const [at, cut] of [...cuts, entries.length].entries()) {
-      const { isKilled, isIndexed, kept } = next.next().value
+      const { isKilled, isIndexed, kept } = next.next().value!
       ledger.append(entries.slice(cuts[at - 1] ?? 0, cut))
       if (isIndexed) await indexInPasses(ledger, 40)
       if (kept !== null) {

@@ -139,7 +139,7 @@ const lossesOf = (journal: Journal): [step: number, loss: number][] =>
 it.each(['node', 'python', 'wandb', 'comet', 'tensorboard', 'mlflow'])(
   "each row has one batch, at rank 0's step: %s",
   async (api) => {
-    const all = await fc.sample(designs, sized({ long: 50, full: 500 }))
+    const all = await fc.sample(designs, { numRuns: sized({ long: 50, full: 500 }) })
     const jobs = all.map((one) => Array.from({ length: one.ranks }, (_, rank) => callsOf(one, rank)))
     let drifted = 0
     for (const [i, journals] of journalsOf(api, jobs).entries()) {

@@ -61,7 +61,7 @@ const rounded = (number: unknown): number => Number(Number(number).toFixed(9)) +
 
 test('rows, best values, Parquet, charts and backends agree with NumPy', async () => {
   const seed = newSeed()
-  const steps = await fc.sample(aStep, { seed, numRuns: STEPS, unbiased: true })
+  const steps = await fc.sample(fc.noBias(aStep), { seed, numRuns: STEPS })
   const input = JSON.stringify(steps, (_, one: unknown) => (typeof one === 'number' ? String(one) : one))
   const expected = JSON.parse(python(NUMPY, input, VENV_PYTHON)) as Record<string, string[]>
 

@@ -64,26 +64,31 @@ describe('a job with checkpoints, several axes and changing world sizes', () => 
   test('has what the ranks had logged at the checkpoint, in any order of arrival', async () => {
     const jobs = fc.array(launch, { minLength: 1, maxLength: 4 })
     await fc.assert(
-      fc.property(jobs, fc.boolean(), fc.iterator(fc.nat(255)), (launches, isInTurn, random) => {
-        const choose = (n: number): number => (random.next().value as number) % n
-        const all = play(launches)
-        // No entry is stored before its records were logged.
-        const desk = Object.assign(newDesk(), { now: all.at(-1)!.ranks[0]!.time + 1000 })
-        for (const open of isInTurn
-          ? all.map(({ ranks }) => [...ranks])
-          : [all.flatMap(({ ranks }) => ranks)]) {
-          while (open.length > 0) {
-            const at = choose(open.length)
-            const one = open[at]!
-            const acked = desk.join(one).state.acked(one.instance)
-            if (acked < one.seq) desk.take(one, Math.min(one.seq, acked + 1 + choose(25)))
-            else desk.end(open.splice(at, 1)[0]!)
-            if (choose(3) === 0) desk.decide()
-            if (choose(12) === 0) recompute(desk)
+      fc.property(
+        jobs,
+        fc.boolean(),
+        fc.iterator(fc.nat(255), { minLength: Infinity }),
+        (launches, isInTurn, random) => {
+          const choose = (n: number): number => (random.next().value as number) % n
+          const all = play(launches)
+          // No entry is stored before its records were logged.
+          const desk = Object.assign(newDesk(), { now: all.at(-1)!.ranks[0]!.time + 1000 })
+          for (const open of isInTurn
+            ? all.map(({ ranks }) => [...ranks])
+            : [all.flatMap(({ ranks }) => ranks)]) {
+            while (open.length > 0) {
+              const at = choose(open.length)
+              const one = open[at]!
+              const acked = desk.join(one).state.acked(one.instance)
+              if (acked < one.seq) desk.take(one, Math.min(one.seq, acked + 1 + choose(25)))
+              else desk.end(open.splice(at, 1)[0]!)
+              if (choose(3) === 0) desk.decide()
+              if (choose(12) === 0) recompute(desk)
+            }
           }
-        }
-        expect(finalRows(desk)).toEqual(briefsOf(all.at(-1)!.table))
-      }),
+          expect(finalRows(desk)).toEqual(briefsOf(all.at(-1)!.table))
+        },
+      ),
       { numRuns: rounds(200), seed: SEED },
     )
   })

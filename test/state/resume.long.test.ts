@@ -337,7 +337,7 @@ describe('a job with restarts and rollbacks', () => {
 
   test('has the rows, last and best value of a single process, in any order of arrival', async () => {
     await fc.assert(
-      fc.property(job, fc.iterator(fc.nat(255)), (launches, random) => {
+      fc.property(job, fc.iterator(fc.nat(255), { minLength: Infinity }), (launches, random) => {
         const choose = (n: number): number => (random.next().value as number) % n
         const { trainers, table } = play(launches)
         const desk = newDesk()

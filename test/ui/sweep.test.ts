@@ -44,10 +44,9 @@ describe('importanceOf', () => {
   })
 
   it('rarely calls an unrelated number with all-distinct values significant', async () => {
-    const orders = await fc.sample(fc.array(fc.noBias(fc.integer()), { minLength: 12, maxLength: 12 }), {
+    const orders = await fc.sample(fc.noBias(fc.array(fc.integer(), { minLength: 12, maxLength: 12 })), {
       numRuns: 1000,
       seed: 1,
-      unbiased: true,
     })
     const results = orders.map((noise) => importanceOf('dropout', noise, range(12), 'min'))
     expect(sum(results.map(({ score }) => score!)) / 1000).toBeLessThan(0.12)
