@@ -114,6 +114,7 @@ export class Numbers {
           ...version,
           job,
           owner: this.reservations.owner,
+          isShared: version.isReused,
         }))
         const ids = await numberVersions(this.#store, asked)
         for (const one of this.#waiting.slice(0, asked.length)) await this.#restore(one)

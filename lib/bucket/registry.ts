@@ -108,14 +108,15 @@ export async function numbersOf(
 /** Gives local versions their numbers. Resolves to `name:3` by digest. */
 export async function numberVersions(
   store: RunStore,
-  wanted: readonly (Pick<Version, 'name' | 'digest'> & Partial<Pick<Reservation, 'owner' | 'job'>>)[],
+  wanted: readonly (Pick<Version, 'name' | 'digest'> & Partial<Pick<Reservation, 'owner' | 'job' | 'isShared'>>)[],
 ): Promise<Map<string, string>> {
   await store.verify()
   const offers = withRegistry(store.parent, (registry) =>
-    wanted.flatMap(({ name, digest, owner, job = 0 }) => {
+    wanted.flatMap(({ name, digest, owner, job = 0, isShared }) => {
       const version = registry.find(digestReference(name, digest))
       const more = {
         ...(owner && { owner, job }),
+        ...(isShared && { isShared }),
         ...(version?.state !== 'complete' && { isIncomplete: true as const }),
       }
       return offersOf(registry, version ? [version] : []).map((offer) => Object.assign(offer, more))

@@ -1,9 +1,14 @@
 /** A rewind abandons the versions of the training that it discards, in a directory and in a bucket. */
+import { fail } from 'node:assert'
 import { describe, expect, it, vi } from 'vitest'
+import { pushAbandoned } from '../../lib/artifact/remote/push.ts'
+import { ARTIFACTS_FOLDER } from '../../lib/base/bucket-dir.ts'
+import { Numbers } from '../../lib/bucket/numbers.ts'
 import { gcText } from '../../lib/cli/artifacts/text.ts'
 import { parseRule } from '../../lib/config/core-rules.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { State } from '../../lib/state/index.ts'
+import { RUN } from '../bucket/memory-machine.ts'
 import { random } from '../scenario/harness.ts'
 import { sized } from '../setup/tier.ts'
 import { NEVER } from '../state/archive-kit.ts'
@@ -175,4 +180,23 @@ it('does not abandon a version that another run has logged too', () => {
   for (const run of ['r1', 'r2']) registry.commit(said([file('w', 'equal')], { run }))
   registry.setAbandoned('r1', ['net:1'])
   expect(registry.find('net')).toMatchObject({ version: 1, abandoned: false })
+})
+
+it.each([
+  [false, 'older'],
+  [true, 'newer'],
+])('in a bucket, if another run has logged it too (%s), latest is %s', async (isShared, text) => {
+  const world = new World('bucket')
+  for (const [step, one] of ['older', 'newer'].entries()) {
+    await world.until(world.save(world.ranks[0], one, { step }).wait())
+  }
+  const { digest = '', ...version } = (await world.finish()).at(-1) ?? fail('no version was recorded')
+  const store = world.store(world.ranks[0].machine)
+  if (isShared) {
+    const numbers = new Numbers(store, 'another run')
+    await world.until(new Promise((done) => numbers.add({ ...version, digest, isReused: true }, 0, done)))
+  }
+  await world.until(pushAbandoned(store.below(ARTIFACTS_FOLDER), RUN, ['ckpt:2']))
+  world.resume()
+  expect(await world.until(world.use(world.ranks[0], 'ckpt:latest'))).toBe(text)
 })

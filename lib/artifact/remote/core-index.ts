@@ -36,6 +36,8 @@ export interface Entry {
   tags: Record<string, string>
   /** Each with the time at which it was moved here. */
   aliases: [alias: string, at: number][]
+  /** Another run has logged the same files, so no rewind abandons it. */
+  isShared?: true
 }
 
 export interface Removal {
@@ -217,6 +219,7 @@ export function reserveNumber(index: RemoteIndex, offer: Reservation): number {
   // The same files were logged again, perhaps with other aliases or by a later job.
   if (entry) for (const [alias, at] of offer.aliases) moveAlias(index, entry, alias, at)
   if (reserved) reserved.aliases = [...new Map([...reserved.aliases, ...offer.aliases])]
+  if (offer.isShared) for (const one of [entry, reserved]) if (one) one.isShared = true
   const isOwn = reserved?.owner === offer.owner
   if (reserved && (isOwn ? (offer.job ?? 0) >= (reserved.job ?? 0) : reserved.lost)) {
     Object.assign(reserved, { owner: offer.owner, job: offer.job, lost: undefined })

@@ -48,12 +48,12 @@ export function pushMetrics(store: RemoteStore, versions: readonly Version[]): P
   })
 }
 
-/** Marks exactly these versions of a run as abandoned. `ids` are `name:3`. */
+/** Marks exactly these versions of a run as abandoned, unless they are shared. `ids` are `name:3`. */
 export function pushAbandoned(store: RemoteStore, run: string, ids: readonly string[]): Promise<RemoteIndex> {
   const wanted = new Set(ids)
   return store.update((index) => {
     for (const entry of [...index.entries, ...index.pending ?? []]) {
-      if (wanted.has(idOf(entry))) entry.tags[ABANDONED_TAG] = run
+      if (wanted.has(idOf(entry)) && !entry.isShared) entry.tags[ABANDONED_TAG] = run
       else if (entry.tags[ABANDONED_TAG] === run) delete entry.tags[ABANDONED_TAG]
     }
     return index
