@@ -12,7 +12,7 @@ const START_S_PER_RANK = 2
  * @returns {Map<string, Promise<Record<string, object>>>} by peer, the results of `runJob` by job
  */
 export function startConcurrently(trial, peers) {
-  const startS = (peer, { world }) => (peer.needs === 'venv' ? world : 1) * START_S_PER_RANK
+  const startS = (peer, { world }) => (['venv', 'aim'].includes(peer.needs) ? world : 1) * START_S_PER_RANK
   const plans = Object.entries(trial.jobs)
   const totalS = peers
     .flatMap((peer) => plans.map(([, plan]) => startS(peer, plan)))

@@ -26,7 +26,7 @@ export const BENCH_PYTHON = benchPath('../.cache/bench/venv/bin/python')
 /** By what a peer `needs`. The trials `checkpoints` and `long` have small environments of their own. */
 export const PYTHONS = {
   venv: BENCH_PYTHON, checkpoints: benchPath('../.cache/bench/checkpoints/bin/python'),
-  long: benchPath('../.cache/bench/long/bin/python'),
+  long: benchPath('../.cache/bench/long/bin/python'), aim: benchPath('../.cache/bench/aim/bin/python'),
 }
 /** With a PyTorch that sees a GPU, and the peers: that of install.js is made for machines without one. */
 export const GPU_PYTHON = process.env.BENCH_GPU_PYTHON || 'python3'

@@ -49,7 +49,7 @@ export const PEERS = [
       stepsMax: 400,
     },
     { name: 'trackio', title: 'trackio, local', file: 'trackio_local', package: 'trackio', keeps: true },
-    { name: 'aim', title: 'Aim, local', file: 'aim_local', package: 'aim', keeps: true },
+    { name: 'aim', title: 'Aim, local', file: 'aim_local', package: 'aim', needs: 'aim', keeps: true },
     {
       name: 'prometheus', title: 'prometheus_client, multiprocess', file: 'prometheus',
       package: 'prometheus_client',

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { BENCH_PYTHON, benchPath, LIB_PYTHON, report, WHEEL } from '../kit.js'
+import { BENCH_PYTHON, benchPath, LIB_PYTHON, PYTHONS, report, WHEEL } from '../kit.js'
 import { peerNamed } from '../peers.js'
 
 const MB = 1e6
@@ -63,7 +63,8 @@ function sizeOf({ name, needs, package: named }) {
   if (name === 'node-rankzero' || name === 'rankzero' && !WHEEL) return sizeOfOurs()
   if (needs === 'npm') return sizeOfNode(benchPath('.'), [named])
   const env = { ...process.env, PYTHONPATH: LIB_PYTHON }
-  return JSON.parse(execFileSync(BENCH_PYTHON, ['-c', CLOSURE, named ?? name], { encoding: 'utf8', env }))
+  const python = PYTHONS[needs] ?? BENCH_PYTHON
+  return JSON.parse(execFileSync(python, ['-c', CLOSURE, named ?? name], { encoding: 'utf8', env }))
 }
 
 const { packages, bytes } = sizeOf(peerNamed(process.argv[2]))
