@@ -108,7 +108,8 @@ export async function numbersOf(
 /** Gives local versions their numbers. Resolves to `name:3` by digest. */
 export async function numberVersions(
   store: RunStore,
-  wanted: readonly (Pick<Version, 'name' | 'digest'> & Partial<Pick<Reservation, 'owner' | 'job' | 'isShared'>>)[],
+  wanted: readonly (Pick<Version, 'name' | 'digest'> &
+    Partial<Pick<Reservation, 'owner' | 'job' | 'isShared'>>)[],
 ): Promise<Map<string, string>> {
   await store.verify()
   const offers = withRegistry(store.parent, (registry) =>

@@ -60,7 +60,7 @@ const PLUGS = {
   '_compat/mlflow/runs': ['mlflow'], '_compat/mlflow/registry': ['mlflow'],
   '_compat/mlflow/unsupported': ['mlflow'], '_compat/mlflow/writer': ['mlflow'],
   '_compat/comet/keras_points': ['keras'], '_compat/wandb/media_types': ['numpy'],
-  transformers: ['transformers'], xgboost: ['xgboost'],
+  sklearn: ['sklearn'], transformers: ['transformers'], xgboost: ['xgboost'],
 }
 
 it('its syntax is that of Python 3.11, and it imports nothing but the standard library', () => {

@@ -1,4 +1,4 @@
-"""scikit-learn 1.9: `search.set_callbacks(RankzeroCallback(project='digits'))` before `fit`.
+"""scikit-learn 1.9 and newer: `search.set_callbacks(RankzeroCallback(project='digits'))` before `fit`.
 
 Estimators that take callbacks say what they do: `GridSearchCV`, `Pipeline`, `LogisticRegression` … Others are
 logged by `run.params(model.get_params())` and `run.log({'accuracy': model.score(X, y)})`.
@@ -14,9 +14,17 @@ from .types import Run
 
 __all__ = ["RankzeroCallback"]
 
+try:
+    from sklearn.callback import AutoPropagatedCallbackMixin, FitCallback
 
-class RankzeroCallback:
-    """A callback for scikit-learn 1.9: `search.set_callbacks(RankzeroCallback(project="digits"))`.
+    _BASES: tuple[type, ...] = (FitCallback, AutoPropagatedCallbackMixin)
+except ImportError:
+    # 1.9 checks only for the methods. The Comet drop-in also calls them for releases without callbacks.
+    _BASES = ()
+
+
+class RankzeroCallback(*_BASES):  # type: ignore[misc]
+    """A callback for scikit-learn: `search.set_callbacks(RankzeroCallback(project="digits"))`.
 
     A search logs its results when it finishes, with one step per candidate. Each further search gets a new
     run.
