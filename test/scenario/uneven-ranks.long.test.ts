@@ -203,6 +203,7 @@ describe('an installed package', () => {
     const trainer = `
 import multiprocessing, os, wandb
 from tensorboardX import SummaryWriter
+multiprocessing.set_start_method("fork")
 
 def play(name, value, others):
     others.wait()
