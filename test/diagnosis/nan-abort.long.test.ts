@@ -111,9 +111,9 @@ describe('a whole job', () => {
     const place = newPlace()
     const script = `import rankzero, time, torch
 run, weight = rankzero.init(), torch.ones(1, requires_grad=True)
-optimizer = torch.optim.SGD([weight], lr=float("nan"))
+optimizer = torch.optim.SGD([weight], lr=0.1)
 while True:
-    weight.sum().backward()
+    (weight * float("nan")).sum().backward()
     optimizer.step()
     time.sleep(0.005)`
     const env = { ...place.client, RANKZERO_ON_NAN: 'abort' }

@@ -428,7 +428,7 @@ it('continues after messages that expired before the relay read them', async () 
 it('reports a wrong listener at the start, and syncs to the corrected address', async () => {
   const env = { RANKZERO_KAFKA_TOPIC: 'corrected' }
   const trained = await place.run(TRAIN, { ...env, RANKZERO_KAFKA_BROKERS: broker.closed })
-  expect(trained.stderr).toMatch(/kafka.*check the TLS and SASL settings/)
+  expect(trained.stderr).toMatch(/kafka.*Broker requires TLS; check .*RANKZERO_KAFKA_TLS/)
   await mustEnd(place.start(['sync'], env))
   await expectRelayed('corrected')
 })

@@ -1,10 +1,10 @@
 /** Layout and accessibility of the projects of layouts.py, in a real browser. */
 import { join } from 'node:path'
-import axe from 'axe-core'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { envOf, PYTHON } from '../python/kit.ts'
 import { Place } from '../scenario/harness.ts'
+import { violationsOn } from './accessibility.ts'
 import { Viewer } from './browser.ts'
 
 const CHART = '.chart[aria-busy="false"] .u-over'
@@ -45,10 +45,7 @@ const layoutFaults = (page: Page, selector: string): Promise<string[]> =>
     })
 
 async function accessibilityFaults(page: Page): Promise<string[]> {
-  await page.evaluate(axe.source)
-  const { violations } = await page.evaluate<axe.AxeResults>(
-    "axe.run({ resultTypes: ['violations'], rules: { 'label-content-name-mismatch': { enabled: true } } })",
-  )
+  const violations = await violationsOn(page)
   return violations
     .filter(({ impact }) => impact === 'serious' || impact === 'critical')
     .map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`)

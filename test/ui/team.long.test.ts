@@ -2,11 +2,11 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import axe from 'axe-core'
 import type { Locator, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { envOf, PYTHON } from '../python/kit.ts'
 import { CLI, Place } from '../scenario/harness.ts'
+import { violationsOn } from './accessibility.ts'
 import { SIZE, Viewer } from './browser.ts'
 
 const PROJECTS = {
@@ -61,10 +61,7 @@ const press = (page: Page | Locator, name: string | RegExp) =>
   page.getByRole('button', { name }).first().press('Enter')
 
 async function expectAccessible(page: Page): Promise<void> {
-  await page.evaluate(axe.source)
-  const { violations } = await page.evaluate<axe.AxeResults>(
-    "axe.run({ rules: { 'label-content-name-mismatch': { enabled: true } } })",
-  )
+  const violations = await violationsOn(page)
   const serious = violations.filter(({ id, impact }) =>
     /serious|critical|heading-one/.test(`${impact} ${id}`),
   )
