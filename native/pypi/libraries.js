@@ -40,6 +40,9 @@ export const librariesBundle = (dist) => ({
     strict: true,
     entryFileNames: '[name].cjs',
     chunkFileNames: 'chunks/[name].cjs',
+    // For the wheel's size, and because V8 keeps the text of a script in memory.
+    minify: true,
+    keepNames: true,
     comments: { legal: true, jsdoc: false, annotation: false },
   },
 })
