@@ -61,7 +61,7 @@ export async function bundle(out, modules) {
       dir: join(out, 'dist'), entryFileNames: '[name].js', chunkFileNames: 'chunks/[name].js',
     },
   })
-  const ofLibraries = await build({ ...shared, plugins: [], ...librariesBundle(join(out, 'dist')) })
+  const ofLibraries = await build({ ...shared, ...librariesBundle(join(out, 'dist')) })
   output.push(...ofLibraries.output)
   const page = pageBundle(modules)
   const { output: ofPage } = await build({

@@ -26,6 +26,13 @@ export const sharedLibraries = {
   },
 }
 
+/** undici's experimental HTTP parser is WebAssembly that ships without its license. */
+const withoutMilo = {
+  name: 'without-milo',
+  resolveId: (id) => (id.startsWith('../milo/') ? `${STUB}milo` : null),
+  load: (id) => (id === `${STUB}milo` ? 'module.exports = {}' : null),
+}
+
 /**
  * They are built together, so that the AWS packages share their state.
  * @param {string} dist the folder that gets `libraries/`
@@ -34,6 +41,8 @@ export const sharedLibraries = {
 export const librariesBundle = (dist) => ({
   input: Object.fromEntries([...FILES].map(([specifier, file]) => [file, specifier])),
   platform: 'node',
+  plugins: [withoutMilo],
+  transform: { define: { 'process.env.UNDICI_USE_MILO': 'undefined' } },
   output: {
     dir: join(dist, 'libraries'),
     format: 'cjs',
