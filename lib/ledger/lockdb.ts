@@ -90,8 +90,9 @@ function attempt(path: string, mode: number | undefined): HeldLock | 'busy' | 'm
     const before = identity(path)
     db = openSqlite(path, { readonly: false, busyMs: 0 })
     db.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = MEMORY')
-    db.exec('BEGIN IMMEDIATE; COMMIT')
-    db.exec(`PRAGMA busy_timeout = ${LOCK_COMMIT_MS}; PRAGMA synchronous = FULL; BEGIN EXCLUSIVE; COMMIT`)
+    // In a new file, this commit writes the header. If it did not wait for readers, all candidates could lose.
+    db.exec(`BEGIN IMMEDIATE; PRAGMA busy_timeout = ${LOCK_COMMIT_MS}; COMMIT`)
+    db.exec('PRAGMA synchronous = FULL; BEGIN EXCLUSIVE; COMMIT')
     // An unlinked file never comes back: the same one before the opening and now is the one that is locked.
     if (before !== '' && identity(path) === before) {
       lockable.add(dirname(path))

@@ -132,6 +132,14 @@ describe('between processes', () => {
     expect((await b.ask<Tried>('try')).held).toBe(true)
   })
 
+  it('goes to the first candidate for a new file, although another one still reads it', async () => {
+    const [other] = await start(1) as [Child]
+    await other.ask('read')
+    const held = tryLock(path)
+    held?.release()
+    expect(held).not.toBeNull()
+  })
+
   it('has one holder at a time though every release unlinks the file', async () => {
     const all = await start(4)
     const contend = (child: Child) => child.ask<{ held: number; overlaps: number }>('contend')

@@ -1,6 +1,7 @@
 // Holds, tries and releases a lock on command: one word per line on stdin, one JSON line per answer.
 import { createInterface } from 'node:readline'
 import { mkdirSync, rmdirSync } from 'node:fs'
+import { DatabaseSync } from 'node:sqlite'
 
 const [dist, path] = process.argv.slice(2)
 const { tryLock } = await import(`${dist}/ledger/lockdb.js`)
@@ -47,6 +48,13 @@ const commands = {
     return {}
   },
   contend: () => contend(1500),
+  /** Keeps the read lock of a losing candidate for a moment. */
+  read: () => {
+    const db = new DatabaseSync(path)
+    db.exec('BEGIN; SELECT * FROM sqlite_master')
+    setTimeout(() => db.close(), 200)
+    return {}
+  },
 }
 process.stdout.write('{"ready":true}\n')
 for await (const line of createInterface({ input: process.stdin })) {
