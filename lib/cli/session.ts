@@ -10,7 +10,7 @@ import { declaredPart, type Part } from '../launch/selection/core-part.ts'
 import { integerOption } from '../launch/selection/declared.ts'
 import { disabledEnv } from '../launch/disabled.ts'
 import { supervise } from '../launch/index.ts'
-import type { Supervision } from '../launch/job.ts'
+import type { Supervision } from '../launch/options.ts'
 import { serveLauncher, sizesOf, type Launcher } from '../launch/launcher-api/launcher-workers.ts'
 import {
   NON_SESSION_SETTINGS,

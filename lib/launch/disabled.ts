@@ -2,7 +2,7 @@
 import { constants } from 'node:os'
 import { freePort, pythonDir, pythonPath, takerDir, workerEnv } from './command.ts'
 import { outcomeOf, statusOf } from './core-outcome.ts'
-import type { SuperviseOptions } from './job.ts'
+import type { SuperviseOptions } from './options.ts'
 import { withOpenMpiCopies } from './open-mpi.ts'
 import { whyNotRunnable } from './runnable.ts'
 import { listen, type Heard } from './signals/signals.ts'

@@ -28,7 +28,8 @@ import { claimNodeZero, withNodesAdvice } from './selection/declared.ts'
 import { leftBefore } from './finish.ts'
 import { lookupAside } from '../base/subprocess.ts'
 import { HOST_LOOKUP_MS } from '../agent/limits.ts'
-import { Job, supervisorMark, type JobPlace, type SuperviseOptions } from './job.ts'
+import { Job } from './job.ts'
+import { supervisorMark, type JobPlace, type SuperviseOptions } from './options.ts'
 import { openAs, type Opening } from './open.ts'
 import { say } from '../base/terminal.ts'
 import type { ChildProcess } from 'node:child_process'
@@ -38,7 +39,7 @@ import { hostName, hostNameVariable, pinHostName } from '../base/platform.ts'
 import { whyNotRunnable } from './runnable.ts'
 import { isInitProcess, listen, type Heard } from './signals/signals.ts'
 
-export type { SuperviseOptions } from './job.ts'
+export type { SuperviseOptions } from './options.ts'
 export { count, plural, progress, say } from '../base/terminal.ts'
 
 /** Runs COMMAND under a session; its exit status. @throws RankzeroError only before COMMAND starts. */
@@ -59,7 +60,7 @@ export async function supervise(given: SuperviseOptions): Promise<number> {
   if (isInitProcess()) reapOrphans()
   const { forwardSignals, stopSignal } = options
   const unlisten = listen(forwardSignals, env, (one) => heard(one), (signal) => {
-    if (job !== undefined) job.forward(signal)
+    if (job !== undefined) job.signals.forward(signal)
     else if (signal === `SIG${stopSignal}`) heard({ signal, passOn: true, again: false, at: wallMs() })
     else say(`${signal} is not forwarded, because the command has not started yet`)
   }, stopSignal)
@@ -87,10 +88,10 @@ export async function supervise(given: SuperviseOptions): Promise<number> {
     const own = part.kind === 'new' ? withoutOwner(opening) : opening
     const [isResumed, hasStages] = [attached?.resumed === true, attached?.stagesSince !== undefined]
     if (attached?.resumed === true) announceResume(attached)
-    job = new Job(own, run, place, { ...among, again, isResumed, hasStages }, before)
-    heard = (one) => job?.heard(one)
+    job = new Job({ options: own, run, place, among: { ...among, again, isResumed, hasStages }, before })
+    heard = (one) => job?.signals.heard(one)
     await job.start()
-    if (early !== null) job.heard(early)
+    if (early !== null) job.signals.heard(early)
     return await job.finish()
   } catch (error) {
     throw isUndeclared ? withNodesAdvice(error) : error

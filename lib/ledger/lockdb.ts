@@ -90,7 +90,7 @@ function attempt(path: string, mode: number | undefined): HeldLock | 'busy' | 'm
     const before = identity(path)
     db = openSqlite(path, { readonly: false, busyMs: 0 })
     db.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = MEMORY')
-    // In a new file, this commit writes the header. If it did not wait for readers, all candidates could lose.
+    // In a new file, this commit writes the header. Unless it waits for readers, all candidates can lose.
     db.exec(`BEGIN IMMEDIATE; PRAGMA busy_timeout = ${LOCK_COMMIT_MS}; COMMIT`)
     db.exec('PRAGMA synchronous = FULL; BEGIN EXCLUSIVE; COMMIT')
     // An unlinked file never comes back: the same one before the opening and now is the one that is locked.

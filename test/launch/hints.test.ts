@@ -41,7 +41,7 @@ it.each([
   const dir = writeRun(parent, 3, [], { key, project })
   const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
   const reused = new ReusedKey(['echo', JSON.stringify(earlierRuns(parent, key, idOf(3)))], dir)
-  await reused.poll()
+  await reused.look()
   expect(write).not.toHaveBeenCalled()
   await Promise.all([reused.report({ project }), reused.report({ project })])
   expect(write.mock.calls.flat()).toEqual(named.map((run) => expect.stringMatching(`${run}.*--resume allow`)))

@@ -5,8 +5,9 @@ import { say } from '../../base/terminal.ts'
 import { END_POLL_MS } from '../../delivery/limits.ts'
 import { closeNotices, takeNotices } from '../../journal/notices.ts'
 import { fileNoticesPath, uploadsPath, UploadWait } from '../../journal/uploads.ts'
+import type { JobPart } from '../part.ts'
 
-export class Uploads {
+export class Uploads implements JobPart {
   readonly #shm: () => string | null
   readonly #job: string
   #wait: UploadWait | undefined
@@ -31,18 +32,17 @@ export class Uploads {
   }
 
   /** Prints which files cannot leave this node. */
-  warn(take = takeNotices): void {
+  poll(take = takeNotices): void {
     const shm = this.#shm()
     for (const { line } of shm === null ? [] : take(fileNoticesPath(shm, this.#job))) say(line)
   }
 
-  /** @param until The end of the exit timeout. */
-  async finish(until: number): Promise<void> {
+  async afterEnd(until: number): Promise<void> {
     while (Math.max(this.leftMs(), until - monotonicMs()) > 0 && this.#wait?.uploads[0])
       await sleep(END_POLL_MS)
     for (const { line } of this.#wait?.uploads ?? []) {
       if (line !== '') say(`not uploaded yet: ${line}; if the upload stops, run rankzero sync on this node`)
     }
-    this.warn(closeNotices)
+    this.poll(closeNotices)
   }
 }

@@ -9,7 +9,7 @@ import { DEFAULT_ROLE } from '../../record/index.ts'
 import { callAttach } from './call-attach.ts'
 import type { Part } from './core-part.ts'
 import type { DaemonPlace } from '../daemons.ts'
-import type { JobPlace, SuperviseOptions, Wanted } from '../job.ts'
+import type { JobPlace, SuperviseOptions, Wanted } from '../options.ts'
 import type { Continuation } from '../../record/run-state.ts'
 
 export const RESUME_MODES: readonly string[] = ['allow', 'must', 'never']

@@ -6,6 +6,7 @@ import { say } from '../../base/terminal.ts'
 import { statusPath } from '../../ledger/run-paths.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import type { Run } from '../open.ts'
+import type { EndedRun, JobPart } from '../part.ts'
 
 /** The answer of `rankzero attach --before RUN`. */
 export interface EarlierRuns {
@@ -30,7 +31,7 @@ export function watchKey(options: Options, { run, dir, guest }: Run, isResumed: 
   return new ReusedKey([...cli, 'attach', `--dir=${options.dir}`, `--key=${key}`, `--before=${run}`], dir)
 }
 
-export class ReusedKey {
+export class ReusedKey implements JobPart {
   readonly #earlier: Promise<Map<string, string>>
   readonly #dir: string
   #hasMembers = false
@@ -44,8 +45,16 @@ export class ReusedKey {
     )
   }
 
+  poll(): void {
+    void this.look()
+  }
+
+  async runEnded({ isFirst, isUnused, status }: EndedRun): Promise<void> {
+    if (isFirst && !isUnused && status?.state === 'ended') await this.report(status)
+  }
+
   /** A key belongs to a project, which is final one poll after the script has called `init()`. */
-  async poll(): Promise<void> {
+  async look(): Promise<void> {
     if (this.#isDone || (await this.#earlier).size === 0) return
     const status = await jsonAside<RunStatus>(statusPath(this.#dir))
     if (status === null) return
