@@ -13,6 +13,7 @@ import { bootId, pidNamespace, procStart } from '../journal/process.ts'
 import { DEATH_INFO_WAIT_MS } from './limits.ts'
 import { native } from '../base/native.ts'
 import type { Departure, InstanceId, Origin } from '../record/index.ts'
+import { isReplaced } from './core-replaced.ts'
 import { withErrorFile } from './error-file.ts'
 import type { Feed } from './feed.ts'
 
@@ -30,6 +31,8 @@ interface Watched {
 
 export class Deaths {
   readonly #watched = new Map<InstanceId, Watched>()
+  /** For `#isReplaced`. A successor may be forgotten before it has been asked about its predecessor. */
+  readonly #seen: Origin[] = []
   readonly #bootId = bootId()
   readonly #pidns = pidNamespace()
 
@@ -37,6 +40,7 @@ export class Deaths {
    * Call once when an instance is discovered: the sooner, the more likely that its owner can still be held.
    */
   watch(origin: Origin): void {
+    if (native.kind !== 'addon' && !origin.pool && !origin.shared) this.#seen.push(origin)
     const pidfd = this.#ours(origin) && origin.procStart !== 0 ? native.pidfdOpen(origin.pid) : -1
     const same = pidfd >= 0 && procStart(origin.pid) === origin.procStart
     if (pidfd >= 0 && !same) closeSync(pidfd)
@@ -73,11 +77,17 @@ export class Deaths {
   }
 
   #alive({ reader, shelf, origin }: Feed): boolean {
-    if (reader) return reader.ownerAlive()
+    if (reader) return reader.ownerAlive() && !this.#isReplaced(origin)
     if (shelf.facts?.departure) return false
     // Only a spool is left: without a lock to test, pid and start time tell, on the boot that they belong to.
     if (origin.bootId !== this.#bootId) return false
     return this.#ours(origin) && origin.procStart !== 0 && procStart(origin.pid) === origin.procStart
+  }
+
+  /** Without the addon, the reader takes every process of another PID namespace for alive. */
+  #isReplaced(origin: Origin): boolean {
+    if (native.kind === 'addon' || this.#ours(origin) || origin.bootId !== this.#bootId) return false
+    return isReplaced(origin, this.#seen)
   }
 
   /** Whether its pid means something here. */

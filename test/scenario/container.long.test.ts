@@ -1,5 +1,5 @@
 /** `rankzero run` as PID 1 of a container with its own PID, mount and UTS namespaces. Needs root. */
-import { existsSync, readFileSync } from 'node:fs'
+import { closeSync, existsSync, openSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { envOf, PYTHON, script } from '../python/kit.ts'
@@ -76,4 +76,24 @@ time.sleep(0 if first else 300)`)
   expect(code, stderr).toBe(0)
   expect(place.status(), stderr).toMatchObject({ state: 'ended', status: 'finished' })
   expect(place.points('latest', '--metric', 'loss')).toHaveLength(40)
+})
+
+it('a restarted container that keeps its shared memory ends its run without the addon', async () => {
+  const train = script(place, `import sys, time, rankzero
+rankzero.init().log({"loss": 1}, step=int(sys.argv[1]))
+time.sleep(300 if sys.argv[1] == "0" else 0)`)
+  const start = (step: string): Started => place.start(
+    [...UNSHARE, process.execPath, CLI, 'run', '--key', 'k', '--resume', 'allow', '--', PYTHON, train, step],
+    { ...envOf(place), RANKZERO_NATIVE: '0' },
+  )
+  const killed = start('0')
+  await until('the first point', 120_000, () => place.picture()?.books.admitted === 1)
+  const { pid } = killed.child
+  // An open namespace keeps its number, which the kernel would otherwise give to the next one.
+  const namespace = openSync(`/proc/${pid}/ns/pid_for_children`, 'r')
+  signalInit(killed, 'SIGKILL')
+  await killed.ended
+  const { stderr } = await start('1').ended
+  closeSync(namespace)
+  expect(place.status(), stderr).toMatchObject({ state: 'ended', status: 'finished' })
 })
