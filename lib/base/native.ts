@@ -9,6 +9,7 @@
 import { statfsSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { ownFile } from './package.ts'
+import { OTHER_RUNTIME } from './platform.ts'
 import { crc32 } from './crc32.ts'
 
 export interface FileSystem {
@@ -112,4 +113,7 @@ export function loadAddon(path: string): Native | null {
 
 export const ADDON_PATH = ownFile('native/build/rankzero.node')
 
-export const native: Native = (process.env['RANKZERO_NATIVE'] === '0' ? null : loadAddon(ADDON_PATH)) ?? twin
+/** With the addon loaded, Deno aborts at exit. */
+const isOff = process.env['RANKZERO_NATIVE'] === '0' || OTHER_RUNTIME === 'Deno'
+
+export const native: Native = (isOff ? null : loadAddon(ADDON_PATH)) ?? twin

@@ -23,6 +23,15 @@ export function refuseWindows(): void {
   throw new RankzeroError('NOT_FOUND', 'rankzero cannot run jobs or read runs on Windows', 'use it in WSL')
 }
 
+/** They imitate Node closely enough for the logger and the reader, but cannot run the daemons. */
+export const OTHER_RUNTIME = process.versions['bun'] ? 'Bun' : process.versions['deno'] ? 'Deno' : null
+
+/** @throws RankzeroError NOT_FOUND under Bun and Deno. */
+export function requireNode(what: string): void {
+  if (OTHER_RUNTIME === null) return
+  throw new RankzeroError('NOT_FOUND', `${what} cannot run under ${OTHER_RUNTIME}`, 'run it with Node')
+}
+
 /** Defines the shell function `within SECONDS COMMAND…`. macOS has Perl, but no `timeout`. */
 export const WITHIN =
   'within() { if command -v timeout >/dev/null; then timeout "$@";' +

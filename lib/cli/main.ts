@@ -7,12 +7,13 @@
  * it runs, so that --help stays fast. The three processes of a run have entries of their own, in processes/.
  * It holds no logic of other rooms: it reads arguments, calls one function and shows what came back.
  */
-import { refuseWindows } from '../base/platform.ts'
+import { refuseWindows, requireNode } from '../base/platform.ts'
 import type { NodeUploads } from '../bucket/node-uploads.ts'
 import { runToExit } from './to-exit.ts'
 
 await runToExit(async () => {
   refuseWindows()
+  requireNode('the rankzero command')
   const argv = process.argv.slice(2)
   // Hidden: it reads files for an agent, which tells it which.
   if (argv[0] === 'storer') {

@@ -15,7 +15,7 @@ import { withAbsolutePaths } from '../config/find.ts'
 import { messageOf, RankzeroError } from '../base/errors.ts'
 import { DAEMON_MEMORY, WIDE_NODE_OPTIONS } from './limits.ts'
 import { ownFile } from '../base/package.ts'
-import { hostNameVariable } from '../base/platform.ts'
+import { hostNameVariable, OTHER_RUNTIME } from '../base/platform.ts'
 import { linesOf } from './pipe-lines.ts'
 
 type Env = Readonly<Record<string, string | undefined>>
@@ -192,17 +192,24 @@ function notStarted(why: string): NonNullable<ReadyLine['error']> {
  */
 export function cliOf(env: Env, packagePath: string = ownFile('dist/cli/main.js')): string[] | null {
   const given = env.RANKZERO_CLI?.trim()
-  if (given) return given.startsWith('[') ? argvOf(given) : callOf(existing(given))
-  if (existsSync(packagePath)) return callOf(packagePath)
-  for (const directory of (env.PATH ?? '').split(delimiter)) {
-    const file = join(directory, 'rankzero')
-    if (directory !== '' && isExecutable(file)) return [file]
-  }
-  return null
+  if (given) return given.startsWith('[') ? argvOf(given) : callOf(existing(given), env)
+  if (existsSync(packagePath)) return callOf(packagePath, env)
+  const command = findOnPath('rankzero', env)
+  return command === undefined ? null : [command]
 }
 
-function callOf(path: string): string[] {
-  if (/\.[cm]?js$/.test(path)) return [process.execPath, resolve(path)]
+const findOnPath = (name: string, env: Env): string | undefined =>
+  (env.PATH ?? '').split(delimiter).filter(Boolean).map((dir) => join(dir, name)).find(isExecutable)
+
+function nodeOf(env: Env): string {
+  const node = OTHER_RUNTIME === null ? process.execPath : findOnPath('node', env)
+  if (node !== undefined) return node
+  throw new RankzeroError('NOT_FOUND', `under ${OTHER_RUNTIME}, the background processes need Node`,
+    'Install Node, and add it to PATH.')
+}
+
+function callOf(path: string, env: Env): string[] {
+  if (/\.[cm]?js$/.test(path)) return [nodeOf(env), resolve(path)]
   return [path.includes('/') ? resolve(path) : path]
 }
 

@@ -6,7 +6,7 @@ import { Socket } from 'node:net'
 import { resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import { messageOf, RankzeroError } from '../../base/errors.ts'
-import { refuseWindows } from '../../base/platform.ts'
+import { refuseWindows, requireNode } from '../../base/platform.ts'
 import { ownCli } from '../../daemon/spawn.ts'
 import { rankEnv } from './session-env.ts'
 import type {
@@ -79,6 +79,7 @@ export interface Session {
  */
 export async function openSession({ signal, ...options }: SessionOptions = {}): Promise<Session> {
   refuseWindows()
+  requireNode('openSession()')
   signal?.throwIfAborted()
   const supervisor = startSupervisor()
   const opening = supervisor.ask<Attempt>({ options, command: process.argv, pid: process.pid })
