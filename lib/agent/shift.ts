@@ -401,8 +401,9 @@ export class Shift {
     const feed = new Feed(named, reader, this.#spool.shelf(named), now, origin.node !== this.#options.node)
     this.#feeds.set(feed.instance, feed)
     this.#isSupervised ||= origin.role === 'supervisor'
-    const isNews = origin.role === 'supervisor' || this.#headMeeting === origin.meeting
-    if (this.#isPeer && run !== null && isNews) this.#headMeeting = meetingOfRun(run, process.getuid?.() ?? 0)
+    const isNews = this.#isPeer && (origin.role === 'supervisor' || this.#headMeeting === origin.meeting)
+    const leadsTo = origin.leadsTo ?? (run === null ? null : meetingOfRun(run, process.getuid?.() ?? 0))
+    if (isNews && leadsTo !== null) this.#headMeeting = leadsTo
     this.#deaths.watch(origin)
     this.#head.seen(origin)
     this.#system.seen(origin, now)

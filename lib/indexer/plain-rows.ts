@@ -14,6 +14,7 @@ import type { StepRange } from '../query/core-ranges.ts'
 import type { State } from '../state/index.ts'
 import { isAccepted } from '../state/membership/members.ts'
 import type { Family, Launch, Member, Metric, Shape } from '../state/model.ts'
+import { isTransient } from '../state/membership/elastic.ts'
 import { ranksLogging } from '../state/rows/expected.ts'
 import { shapeOf, type Merge } from '../state/rows/merge.ts'
 import { valueOf } from '../state/rows/mesh.ts'
@@ -185,7 +186,8 @@ export class PlainRows {
       const member = present(this.#state.roster.list[index], 'a row holds values of members')
       launch ??= member.launch
       // A pool process may get another rank, and a child the mesh of its parent.
-      const isFixed = member.launch === launch && member.rank?.isPool === false && !member.isChild
+      const isFixed =
+        member.launch === launch && member.rank !== null && !isTransient(member) && !member.isChild
       if (!isFixed || !isAccepted(member)) return { limit: -1, expected: 0 }
       for (let pass = this.#turns.get(member) ?? 0; pass <= member.turns.length; pass++) {
         limit = Math.min(limit, limitOf(family, member, pass))

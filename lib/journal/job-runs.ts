@@ -28,7 +28,8 @@ export type JobLine =
  * (launch/selection/peers.ts).
  */
 export type NodeLine =
-  ((NodeClaim & { at: number }) | { run: string; isSameHost: boolean }) & { launch: string }
+  ((NodeClaim & { at: number }) | { run: string; isSameHost: boolean; laterRun?: string | undefined })
+  & { launch: string }
 export const nodesScope = (mark: string): string => `${mark} nodes`
 
 /** A supervisor that is declared as node 0 (launch/selection/declared.ts). */

@@ -191,7 +191,8 @@ function namesHosts(all: readonly string[]): boolean {
   const args = program < 0 ? all : all.slice(0, program)
   const hosts = valuesOf(args, ['-H', '-host', '--host', '--hosts']).flatMap((list) => list.split(','))
   const far = hosts.some((host) => !/^(localhost|127\.[\d.]+|::1)(:\d+)?$/.test(host))
-  return far || valuesOf(args, ['-hostfile', '--hostfile', '-machinefile', '--machinefile', '-f']).length > 0
+  const lists = ['-hostfile', '--hostfile', '-machinefile', '--machinefile', '-f', '--host-discovery-script']
+  return far || valuesOf(args, lists).length > 0
 }
 
 function valuesOf(args: readonly string[], names: readonly string[]): string[] {

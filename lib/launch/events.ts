@@ -30,6 +30,8 @@ export interface EventLogOptions {
   head: string | null
   /** See `JobPlace`. */
   rendezvous?: string | undefined
+  /** See `Origin`. */
+  leadsTo?: string
   supervisors: number
   sizes: Sizes
   jobRole?: string
@@ -61,6 +63,7 @@ export class EventLog {
         startedAt: now, dir: o.dir, cli: JSON.stringify(o.cli),
         ...(o.launch === null ? {} : { launch: o.launch }),
         ...(o.guest ? { guest: true as const } : {}), supervisors: o.supervisors,
+        ...(o.leadsTo === undefined ? {} : { leadsTo: o.leadsTo }),
         ...(isPodSource(o.sizes.launcher) ? { pod: true as const } : {}),
         // Ranks that never call init() have no journal that could name this host.
         ...o.rendezvous && headCandidates({ MASTER_ADDR: o.rendezvous }, SEVERAL_NODES),

@@ -54,9 +54,9 @@ function openPeers(setup: JobSetup, log: EventLog): Peers | null {
     run,
     path: jobRunsPath(options.env, meeting),
     mark: supervisorMark(),
-    open: (head, rendezvous) =>
+    open: ({ run: head, laterRun }, rendezvous) =>
       openLog(setup, peerMeeting(meeting), rendezvous === null, {
-        run: head,
+        ...(laterRun === undefined ? { run: head } : { leadsTo: laterRun }),
         ...(rendezvous !== null && { guest: true, rendezvous }),
       }),
   })

@@ -21,6 +21,16 @@ export function readFacts(): Facts {
     ancestors: ancestors(),
     pidns: pidNamespace(),
     netns: networkNamespace(),
+    ...pbsNodes(process.env),
+  }
+}
+
+function pbsNodes({ PALS_APID, PMI_SIZE, PBS_NODEFILE }: Env): Pick<Facts, 'pbsNodes'> {
+  if (PALS_APID === undefined || PMI_SIZE !== undefined || !PBS_NODEFILE) return {}
+  try {
+    return { pbsNodes: new Set(readFileSync(PBS_NODEFILE, 'utf8').match(/\S+/g)).size }
+  } catch {
+    return {} // init() reports that the size is unknown.
   }
 }
 

@@ -9,7 +9,8 @@ import { wallMs } from '../base/clock.ts'
 import { hostName, pinHostName } from '../base/platform.ts'
 import {
   ARGUMENT, configDigest, identify, type Identity, isOwnedTuple, isPool, isSeparateFrom, meetingId, namedOf,
-  namesAnother, namesAnotherKey, type Owner, parseOwner, roleOf, SINGLE, TOO_LARGE, unexplainedConflicts,
+  namesAnother, namesAnotherKey, NO_PALS_SIZE, type Owner, parseOwner, roleOf, SINGLE, TOO_LARGE,
+  unexplainedConflicts,
 } from '../rank/index.ts'
 import { DEFAULT_ROLE } from '../record/index.ts'
 import { closeEndedRun } from './exit/after-end.ts'
@@ -87,7 +88,9 @@ function start(options: InitOptions): Run {
   const above = parseOwner(env, facts)
   // In the main thread our own mark is of a run that is over.
   const owner = above !== null && (above.pid !== facts.pid || !isMainThread) ? above : null
-  const isPlainThread = !isMainThread && options.rank === undefined
+  // Only `session.env()` names a process as its own parent. Other variables are those of the whole process.
+  const hasOwnRank = options.rank !== undefined || env.RANKZERO_PARENT_PID === String(facts.pid)
+  const isPlainThread = !isMainThread && !hasOwnRank
   if (owner !== null && isSeparateFrom(owner, identity)) {
     if (namesAnotherKey(who.named, owner.named)) {
       return begin(withMesh(who, options), programOf(who, owner), options)
@@ -96,8 +99,8 @@ function start(options: InitOptions): Run {
     return childOf(who, owner, options)
   } else if (isPlainThread && identity.worldSize > 1) {
     say('init() in a worker thread records nothing because the main thread has no active run. '
-      + 'Call init() in the main thread first, or pass rank: 0 and worldSize: 1 for a separate run.')
-    return new SilentRun({ ...identity, node: who.node }, close)
+      + 'Call init() in the main thread first, or pass rank and worldSize to give the thread its own rank.')
+    return new SilentRun({ ...identity, node: who.node }, close, givenConfig(options))
   }
   const { dir } = readSettings({ dir: options.dir }, env, () => {})
   const me = { ...withMesh(who, options), env: withHead({ ...who, env: withoutEndedRun(env, dir, say) }) }
@@ -166,8 +169,11 @@ function childOf(who: Who, owner: Owner, options: InitOptions): Run {
   return new ChildRun({ ...owner, node: who.node, lastStep }, givenConfig(options), opened, close)
 }
 
-function begin(who: Who, where: Where, options: InitOptions): Run {
+function begin(who: Who, where: Where, given: InitOptions): Run {
   const { identity, say } = who
+  // This run will have only the ranks of a node that has not found its head, whose run the key belongs to.
+  const isWithoutHead = where.root === where.job && !isFirst(where)
+  const options = isWithoutHead ? { ...given, key: undefined, resume: undefined } : given
   const env = environmentOf(where, who.env, identity)
   const settings = readSettings(options, env, say)
   if (where.alone) {
@@ -175,7 +181,7 @@ function begin(who: Who, where: Where, options: InitOptions): Run {
       + 'so it logs to a separate run. Start the ranks with rankzero run, '
       + 'or set MASTER_ADDR and MASTER_PORT for all of them.')
   }
-  if (identity.source !== ARGUMENT) tellTooLarge(identity, say)
+  if (identity.source !== ARGUMENT) tellIgnored(identity, say)
   if (identity.rank === 0 && identity.source !== ARGUMENT) tellConflicts(who)
   const resume = resumeRequest(options, env, settings, identity.pool === true)
   const fork = forkRequest(options, isFirst(where) ? env : {})
@@ -214,9 +220,11 @@ function tellConflicts({ env, identity, say }: Who): void {
     + 'run rankzero doctor for details.')
 }
 
-/** Nobody would take such a rank: the aggregator refuses it, and with it the agent of its whole node. */
-function tellTooLarge({ rejected, rank, worldSize }: Identity, say: (line: string) => void): void {
-  for (const { source, why } of rejected.filter((one) => one.why.startsWith(TOO_LARGE))) {
+/** A world without a size, or one that the aggregator would refuse together with the node's agent. */
+function tellIgnored({ rejected, rank, worldSize }: Identity, say: (line: string) => void): void {
+  const isIgnored = (why: string): boolean =>
+    why.startsWith(TOO_LARGE) || (why === NO_PALS_SIZE && worldSize === 1)
+  for (const { source, why } of rejected.filter((one) => isIgnored(one.why))) {
     say(`${source}: ${why}. These variables are ignored, so this is rank ${rank} of ${worldSize}. `
       + 'Correct them, or pass rank and worldSize to init().')
   }

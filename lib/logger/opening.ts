@@ -8,7 +8,7 @@ import { EXIT_TIMEOUT_MS, OVERFLOW_CAP_BYTES } from '../base/limits.ts'
 import { CHILD_RING_BYTES, RECORD_BYTES_MAX } from '../journal/limits.ts'
 import { AGENT_PATIENCE_MS, BEAT_STALE_MS } from './limits.ts'
 import {
-  formatOwner, headCandidates, isPodSource, peerMeeting, type Identity, type Owner,
+  elasticLaunchOf, formatOwner, headCandidates, isPodSource, peerMeeting, type Identity, type Owner,
 } from '../rank/index.ts'
 import type { Bodies, Mesh, Origin } from '../record/index.ts'
 import { cliOf } from '../daemon/spawn.ts'
@@ -50,10 +50,12 @@ export function openWorker(
   const run = found.run ?? (isFirst(where) ? env.RANKZERO_RUN || null : null)
   const cli = findCli(env, say)
   const isPod = isPodSource(identity.launcher) && where.root === ''
+  const elastic = elasticLaunchOf(env, identity)
   const origin: Origin = {
     ...originOf(who, settings.dir, cli), meeting, run, rank, worldSize, localRank, localWorldSize,
     ...traces(env, where), ...headCandidates(env, identity), ...isPod ? { pod: true as const } : {},
     ...role && { jobRole: role }, ...pool && { pool }, ...who.mesh && { mesh: who.mesh },
+    ...elastic !== null && { elastic },
     ...found.continuation?.follows && { follows: found.continuation.follows },
   }
   const { overflowCap } = settings
@@ -170,6 +172,7 @@ function findCli(env: NodeJS.ProcessEnv, say: (line: string) => void): string[] 
   try {
     return cliOf(env)
   } catch (error) {
+    if (error instanceof RankzeroError && error.code === 'NOT_FOUND') throw error
     say(`${messageOf(error)}; ignored. ${error instanceof RankzeroError ? error.remedy : ''}`)
     return cliOf({ ...env, RANKZERO_CLI: undefined })
   }

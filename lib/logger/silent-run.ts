@@ -44,7 +44,7 @@ export class SilentRun implements Run {
 
   constructor(
     who: { rank: number; worldSize: number; localRank: number; node: string; role?: string },
-    onEnd: () => void, config: Run['config'] = {},
+    onEnd: () => void, config: Run['config'],
   ) {
     this.config = config
     this.rank = who.rank

@@ -1,7 +1,7 @@
 /** What a process tells the others of its node when it first calls `init()`. Pure. */
 import { headCandidates } from './candidates.ts'
 import { isPodSource, isSlurmStep, jaxCoordinator, LOOPBACK } from './launchers.ts'
-import { launcherAbove, launchOf } from './meeting.ts'
+import { elasticLaunchOf, launcherAbove, launchOf } from './meeting.ts'
 import type { Program } from './program.ts'
 import { sha256 } from './sha256.ts'
 import type { Env, Facts, Identity, ProcessFact } from './types.ts'
@@ -25,6 +25,8 @@ export interface Start {
   restarts: number | null
   /** Under torchrun: the local rank, and the process that torchrun has started for it. */
   worker: string
+  /** Workers join its launch while the others keep running, so their ranks and world sizes may not fit. */
+  elastic?: boolean
 }
 
 export interface RunClaim extends Start {
@@ -67,6 +69,8 @@ export interface RunClaim extends Start {
   step?: string
   /** On a peer, the head's `home`. */
   root?: string
+  /** Its node is undeclared, so the nodes that lack the earlier launches follow rank 0's decision. */
+  undeclared?: boolean
 }
 
 /** A digest of each word, because arguments may hold secrets. */
@@ -95,6 +99,7 @@ export function startOf(env: Env, facts: Facts, identity: Identity, isSupervised
     nodes: nodesOf(env, { ...identity, localWorldSize: local }, isSupervised),
     restarts: /^[0-9]{1,9}$/.test(count) ? Number(count) : isElastic ? 0 : null,
     worker: isElastic && above !== null ? `${identity.localRank} ${workerBelow(above, facts)}` : '',
+    elastic: id !== '' && elasticLaunchOf(env, identity) !== null,
   }
 }
 

@@ -14,17 +14,18 @@ import { LAUNCHERS, TRIPLE, wholeNumber, type Launcher } from './launchers.ts'
 import type { Env, Facts, Identity } from './types.ts'
 
 export { firstHost, headCandidates, parseHost, type HeadCandidates, type HostPort } from './candidates.ts'
-export { isPodSource, LAUNCHER_NAMES, NODE_LEVEL, wholeNumber, WRAPPERS } from './launchers.ts'
+export { isPodSource, LAUNCHER_NAMES, NO_PALS_SIZE, NODE_LEVEL, wholeNumber, WRAPPERS } from './launchers.ts'
 export type { Claim, Env, Facts, Identity, ProcessFact } from './types.ts'
 export {
-  isAlone, launchedBy, masterAddress, meetingAt, meetingId, meetingOfRole, meetingOfRun, type Meeting,
+  elasticLaunchOf, isAlone, launchedBy, masterAddress, meetingAt, meetingId, meetingOfRole, meetingOfRun,
+  type Meeting,
 } from './meeting.ts'
 export {
   configDigest, laterMeeting, namedOf, namesAnother, namesAnotherKey, partOf, programBase, trialBase,
   type JobRun,
 } from './job.ts'
 export { commandDigests, startOf, stepOf, type RunClaim } from './claim.ts'
-export { nodeClaimOf, peerMeeting, type NodeClaim } from './peers.ts'
+export { isLaterRun, nodeClaimOf, peerMeeting, type NodeClaim } from './peers.ts'
 export { place, retriableBases, type Decision, type JobEvent, type Placement } from './placement.ts'
 export { describeProgram } from './program.ts'
 export { formatOwner, isOwnedTuple, parseOwner, type Owner } from './owner.ts'
@@ -134,7 +135,8 @@ function readTuple(launcher: Launcher, env: Env, facts: Facts): Tuple | Rejected
   const objection = launcher.objection?.(env, facts)
   if (objection != null) return reject(objection)
 
-  const worldSize = wholeNumber(env[launcher.world])
+  const size = env[launcher.world]
+  const worldSize = size === undefined ? launcher.worldFrom?.(env, facts) ?? NaN : wholeNumber(size)
   const nodeRank = launcher.node === undefined ? null : optional(env[launcher.node])
   const local = localName === undefined ? null : wholeNumber(env[localName])
   const rank = launcher.rank === null ? computedRank(launcher, env, worldSize, nodeRank, local)

@@ -76,6 +76,7 @@ function similarity({ members }: Launch, mine: RunClaim): number {
  * Names and configs only choose among launches that lack this rank; they never split one.
  */
 export function findLaunch(launches: readonly Launch[], mine: RunClaim): Launch | undefined {
+  if (mine.elastic) return launches.findLast(({ members: [{ claim }] }) => claim.id === mine.id)
   const started = mine.world === 1 ? [] : launches.filter((launch) => hasSameStart(launch, mine))
   const vacant = started.filter((launch) => {
     const replaced = launch.retries === null ? undefined : memberOfRank(launch.retries, mine.rank)

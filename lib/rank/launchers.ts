@@ -15,6 +15,8 @@ export interface Launcher {
   /** Variable of the global rank; null: computed from `node`, `world` and `nodes` (Lightning). */
   rank: string | null
   world: string
+  /** Where that variable is unset. */
+  worldFrom?: (env: Env, facts: Facts) => number
   /** The first that is present decides; none present: `localFrom`, else the rank (right on one node). */
   local: readonly string[]
   localFrom?: (env: Env) => number | null
@@ -54,6 +56,15 @@ function slurmLocalWorld(env: Env): number | null {
 /** Flux says how many nodes a job has, not how many tasks are on each. */
 const fluxLocalWorld = (env: Env): number | null =>
   env.FLUX_JOB_NNODES === '1' ? wholeNumber(env.FLUX_JOB_SIZE) : null
+
+/** In PMIx mode, PALS tells only how many ranks this node has. Jobs usually fill all their nodes equally. */
+const palsWorld = (env: Env, { pbsNodes = NaN }: Facts): number => wholeNumber(env.PALS_LOCAL_SIZE) * pbsNodes
+
+export const NO_PALS_SIZE =
+  'PMI_SIZE is unset, and PALS_LOCAL_SIZE and PBS_NODEFILE give no world size that fits'
+
+const withoutPalsSize = (env: Env, facts: Facts): string | null =>
+  env.PMI_SIZE !== undefined || wholeNumber(env.PALS_RANKID) < palsWorld(env, facts) ? null : NO_PALS_SIZE
 
 /** Names of every node for itself. */
 export const LOOPBACK = /^(127(\.\d{1,3}){3}|localhost|::1|0\.0\.0\.0|::)$/i
@@ -100,9 +111,10 @@ export const WRAPPERS: ReadonlySet<string> = new Set([
  * Our supervisor recorded itself as the workers' parent and set the common names to the same numbers. What
  * came by another way leaked in; what a launcher between it and us gave anew is the inner one's to say.
  */
-function notOurWorker(env: Env, { ancestors }: Facts): string | null {
+function notOurWorker(env: Env, { pid, ancestors }: Facts): string | null {
   const parent = wholeNumber(env.RANKZERO_PARENT_PID)
-  const height = ancestors.findIndex((process) => process.pid === parent)
+  // A launcher may run its workers in threads.
+  const height = parent === pid ? 0 : ancestors.findIndex((process) => process.pid === parent)
   if (height < 0) return `RANKZERO_PARENT_PID=${env.RANKZERO_PARENT_PID ?? ''} `
     + 'is not an ancestor of this process'
   const inner = ancestors.slice(0, height).find((process) => LAUNCHER_NAMES.has(process.name))
@@ -168,10 +180,10 @@ export const LAUNCHERS: readonly Launcher[] = [
     local: ['JSM_NAMESPACE_LOCAL_RANK'], localWorld: ['JSM_NAMESPACE_LOCAL_SIZE'],
   },
   {
-    source: 'pals', when: (env) => env.PALS_APID !== undefined,
-    rank: 'PALS_RANKID', world: 'PMI_SIZE',
-    local: ['PALS_LOCAL_RANKID', 'PMI_LOCAL_RANK'], localWorld: ['PMI_LOCAL_SIZE'], node: 'PALS_NODEID',
-    launch: ['PALS_APID'],
+    source: 'pals', when: (env) => env.PALS_APID !== undefined, objection: withoutPalsSize,
+    rank: 'PALS_RANKID', world: 'PMI_SIZE', worldFrom: palsWorld,
+    local: ['PALS_LOCAL_RANKID', 'PMI_LOCAL_RANK'], localWorld: ['PMI_LOCAL_SIZE', 'PALS_LOCAL_SIZE'],
+    node: 'PALS_NODEID', launch: ['PALS_APID'],
   },
   {
     source: 'mvapich2',

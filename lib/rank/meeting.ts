@@ -108,16 +108,16 @@ const hasAllRanks = (identity: Identity): boolean =>
   identity.localWorldSize === identity.worldSize && identity.source !== 'argument'
 
 /**
- * Scripts often hard-code `--rdzv-id`, so the launcher's process is added if it has all ranks and
- * `--max-restarts` is 0. The endpoint would not do: the nodes of one job may spell it differently.
+ * Scripts often hard-code `--rdzv-id`. So if `--max-restarts` is 0, the launcher's process is added if it has
+ * all ranks, and otherwise the master's port. The nodes of one job may spell its host differently.
  *
  * An elastic job can still gain nodes, because torchrun does not count that as a restart. It then gets a
  * second run, unless it has a wrapper or a key.
  */
 function elasticId(env: Env, facts: Facts, identity: Identity): string {
   const [name, launcher] = [env.TORCHELASTIC_RUN_ID ?? '', launcherAbove(facts)]
-  const isFixed = hasAllRanks(identity) && env.TORCHELASTIC_MAX_RESTARTS === '0'
-  if (launcher === null || !isFixed || UNNAMED_RENDEZVOUS.test(name)) return name
+  if (env.TORCHELASTIC_MAX_RESTARTS !== '0' || UNNAMED_RENDEZVOUS.test(name)) return name
+  if (launcher === null || !hasAllRanks(identity)) return `${name} ${env.MASTER_PORT ?? ''}`
   return `${name} ${spelled(launcher, facts)}`
 }
 
@@ -141,6 +141,12 @@ export function launchOf(source: string, env: Env): string | null {
   const names = LAUNCHERS.find((launcher) => launcher.source === source)?.launch
   const values = (names ?? []).map((name) => env[name]).filter((value) => value !== undefined && value !== '')
   return values.length > 0 ? values.join(' ') : null
+}
+
+/** The ID of an elastic Horovod launch, if the process is one of its workers. */
+export function elasticLaunchOf(env: Env, { launcher, source, worldSize, pool }: Identity): string | null {
+  const isWorker = launcher === 'horovod' && !pool && (source === launcher || worldSize > 1)
+  return isWorker && env.HOROVOD_ELASTIC === '1' ? launchOf(launcher, env) : null
 }
 
 /** The nearest launcher above, looking through shells and other wrappers only. */

@@ -43,6 +43,10 @@ export interface NodeClaim {
 /** The rendezvous ID in a peer's journals. Its agent replaces it with the head's, once that is known. */
 export const peerMeeting = (job: string): string => trialBase(job, 'peer')
 
+/** Whether the head's `Decision`, as JSON, puts the launch into another run than the one with this ID. */
+export const isLaterRun = (decision: string | undefined, meeting: string): boolean =>
+  ((JSON.parse(decision ?? 'null') as { base: string } | null)?.base ?? meeting) !== meeting
+
 /** Null if the launch has one node, or its supervisor knows the others. */
 export function nodeClaimOf(
   env: Env,

@@ -25,6 +25,8 @@ export interface Facts {
   /** Inodes of the PID and network namespaces, which tell containers of one host apart; 0: unknown. */
   pidns?: number
   netns?: number
+  /** How many hosts PBS_NODEFILE lists. It is read only if PALS has set no PMI_SIZE. */
+  pbsNodes?: number
 }
 
 export interface Claim {

@@ -42,12 +42,13 @@ export function judge(history: History, mine: RunClaim): Verdict {
   const shared = history.before.filter(({ members }) => mine.nodes === 1 || members[0].claim.nodes !== 1)
   const before = shared.length > 0 ? shared : history.before
   const last = before.at(-1)
-  if (last === undefined) return 'first'
+  // A peer's first launch with others goes to whichever run the head has chosen.
+  if (last === undefined || (mine.root && shared.length === 0)) return 'first'
   if (hasSeveralRuns(before)) return 'several'
   const verdict = judgeAfter(last, { ...history, before }, mine)
   if (stays(verdict)) return verdict
   if (mine.pinned) return memberOfRank(last, mine.rank)?.run?.exit === 0 ? 'follows' : 'restart'
-  return isKnownToAll(last, mine) ? verdict : 'nodes'
+  return mine.undeclared || isKnownToAll(last, mine) ? verdict : 'nodes'
 }
 
 function isKnownToAll(last: Launch, mine: RunClaim): boolean {

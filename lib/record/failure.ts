@@ -7,6 +7,8 @@ export interface Failure {
   rank: number
   host: string
   pid: number
+  /** Only if several attempts have this PID, as threads and restarted containers do. */
+  attempt?: number
   exit: number | null
   signal: string | null
   /** Who knew. */

@@ -293,6 +293,8 @@ export interface Origin {
   gpus?: string
   /** A supervisor that is not the head's. */
   guest?: true
+  /** Of a peer's supervisor: the rendezvous ID of the run that its ranks belong to, if `run` is unknown. */
+  leadsTo?: string
   /** Of a supervisor: how many of them this job has, as far as known. */
   supervisors?: number
   /** Hosts that may lead to the head; absent where the job is known to be on one node. */
@@ -305,6 +307,8 @@ export interface Origin {
   jobRole?: string
   /** `rank="auto"`: the process reports rank 0 of 1, and the aggregator assigns its rank when it joins. */
   pool?: true
+  /** The ID of its launch, if workers may join or leave that. It gets a new rank if its own is taken. */
+  elastic?: string
   /** Dimension names and sizes in row-major order; the product of the sizes is `worldSize`. */
   mesh?: Mesh
   /** It is no process of this run: a fork has copied its values from the parent. */

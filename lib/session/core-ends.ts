@@ -33,6 +33,7 @@ export interface MemberEnd {
   lastTime: number | null
   /** As in its origin. */
   terminable?: true
+  elastic?: string
   /** How it left, if it is archived together with the events that tell. */
   archived?: Left
 }
@@ -91,10 +92,12 @@ function asIntended({ terminable }: MemberEnd, left: Left | null): Left | null {
 /** The members with what is known of their exits, looked up once. */
 export class Ends {
   readonly facts: EndFacts
-  /** The newest life of each rank; ranks beyond the world are of one that was larger. */
+  /** The newest life of each rank, except for those of a larger earlier world, and for `dropouts`. */
   readonly last: readonly MemberEnd[]
   /** Events since the last COMMAND began: what an earlier life of a resumed run went through is over. */
   readonly now: readonly Seen[]
+  /** Ranks that an elastic job has lost, and has gone on without. */
+  private readonly dropouts: number
   private readonly commands: readonly CommandExit[]
   private readonly byMember = new Map<MemberEnd, SeenExit>()
   /** Exits of no member's process, by host and rank: COMMAND is a script around the trainer. */
@@ -124,8 +127,10 @@ export class Ends {
     }
     for (const member of members) if (member.state !== 'conflict') push(this.lives, member.rank, member)
     for (const lives of this.lives.values()) lives.sort((a, b) => a.attempt - b.attempt)
-    this.last = [...this.lives.values()].map((lives) => lives.at(-1)!)
+    const newest = [...this.lives.values()].map((lives) => lives.at(-1)!)
       .filter(({ rank }) => rank < Math.max(1, worldSize))
+    this.last = newest.filter((member) => !this.isDropout(member))
+    this.dropouts = newest.length - this.last.length
   }
 
   left(member: MemberEnd): Left | null {
@@ -155,7 +160,7 @@ export class Ends {
     const seen = this.now.filter(({ event }) => event.type === 'worker-exit' && !isFailure(event)
       && event.rank < worldSize && !lives.has(event.rank))
     const known = new Set(seen.map(({ event }) => (event as WorkerExit).rank))
-    const missing = worldSize - last.length - known.size
+    const missing = worldSize - last.length - this.dropouts - known.size
     if (missing <= 0 || this.commandsWell) return true
     const nodes = new Map(last.map(({ host, localWorldSize }) => [host, localWorldSize ?? 1]))
     const silent = [...nodes.values()].reduce((sum, size) => sum + size, 0) - last.length
@@ -179,11 +184,29 @@ export class Ends {
 
   /** A later life of the rank ended well, or the world shrank and all that is left of it did. */
   recovered(member: MemberEnd): boolean {
+    if (this.isDropout(member)) return true
     if (member.rank >= Math.max(1, this.facts.worldSize)) {
       return this.last.length > 0 && this.last.every((other) => this.well(other))
     }
     const lives = this.lives.get(member.rank) ?? []
-    return lives.some((other) => other.attempt > member.attempt && this.well(other))
+    return lives.some((other) =>
+      other.attempt > member.attempt && (this.well(other) || this.isDropout(other)))
+  }
+
+  /** Its elastic job has succeeded without it, as the launcher says, or else a worker that trained on. */
+  private isDropout(member: MemberEnd): boolean {
+    const { elastic, startedAt = 0, lastStep } = member
+    if (elastic === undefined || this.well(member) || this.left(member) === null) return false
+    const exit = this.facts.seen
+      .find(({ at, event }) => event.type === 'command-exit' && at >= startedAt)?.event
+    if (exit?.type === 'command-exit') return exit.exit === 0
+    return this.facts.members.some((other) =>
+      other.elastic === elastic && this.well(other) && (other.lastStep ?? -1) > (lastStep ?? -1))
+  }
+
+  sharesPid(member: MemberEnd): boolean {
+    const lives = this.lives.get(member.rank) ?? []
+    return lives.some((one) => one !== member && one.pid === member.pid && one.host === member.host)
   }
 
   /** Exits of workers that no member stands for. */
@@ -225,7 +248,9 @@ export class Ends {
     if (record?.signal !== undefined) {
       return { ...base, exit: null, signal: record.signal, cause: 'end-record' }
     }
-    if (record !== null && (record.exit !== null || record.error !== undefined)) {
+    // A process can still crash after its end record, as a native library does at shutdown.
+    const isOverruled = exact && told !== null && isFailure(told) && !told.stopped && record?.exit === 0
+    if (record !== null && (record.exit !== null || record.error !== undefined) && !isOverruled) {
       const own = record.error === undefined ? {} : { error: record.error }
       return { ...base, exit: record.exit, signal: null, cause: 'end-record', ...own }
     }

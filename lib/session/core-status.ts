@@ -71,7 +71,7 @@ function statusOf(ends: Ends, all: readonly Failure[], stopped: StopStatus | nul
   if (whole && !isBad && !badly) return 'finished'
   if ((stopped !== null && !failedFirst) || allToldToGo(ends)) return 'killed'
   if (failed.some((failure) => !failure.recovered)) return 'failed'
-  if (failed.length === 0 && badly) return 'failed'
+  if (badly && (failed.length === 0 || last.some(({ elastic }) => elastic !== undefined))) return 'failed'
   if (well === 0 && !ended) return 'lost'
   return whole ? 'finished' : 'partial'
 }
@@ -119,7 +119,7 @@ function failures(ends: Ends): Placed[] {
     list.push({ moment: exact ? at : lastTime ?? at, member, failure: {
       rank, host, pid, exit, signal, cause, ...(error === undefined ? {} : { error }),
       ...(log === undefined ? {} : { log }), lastStep, at, recovered: ends.recovered(member),
-      ...member.archived && { summarized: true },
+      ...member.archived && { summarized: true }, ...ends.sharesPid(member) && { attempt: member.attempt },
     } })
   }
   for (const { host, at, event } of ends.strays()) {

@@ -154,6 +154,8 @@ export interface Launch {
   role: string
   /** `pool`: all pool processes of the role. `legacy`: all processes that an earlier version admitted. */
   kind: 'ranks' | 'pool' | 'legacy'
+  /** Its ranks come and go (elastic.ts), and `worldSize` is the one that it began with. */
+  isElastic?: true
   worldSize: number
   /** Of its first process, by the aggregator's clock. */
   started: number

@@ -112,12 +112,21 @@ export function endFacts(state: State, isOwn: (origin: Origin) => boolean = () =
   }
 }
 
+/** A rank of a peer that is in its node's own run. The key belongs to the run of the head that it missed. */
+function isWithoutHead(member: Member): boolean {
+  const { job, meeting } = member.unpack().origin
+  return job === meeting
+}
+
 /** What the first worker asked for that asked for anything; null while none did. `seen`: opens looked at. */
 export function askedByInit(state: State): { seen: number; asked: Bodies['open'] | null } {
   const { summaries } = state.archives
   const opened = state.roster.recent.filter((one) => one.rank !== null && one.unpack().open !== null)
-  const asker = opened.find((one) => asksForName(one.unpack().open))
-  const recent = asker && { index: asker.index, open: asker.unpack().open }
+  const asking = opened.filter((one) => asksForName(one.unpack().open))
+  const asker = asking.find((one) => !isWithoutHead(one)) ?? asking[0]
+  const { key, ...named } = asker?.unpack().open ?? {}
+  const open = key === undefined || (asker && isWithoutHead(asker)) ? named : { ...named, key }
+  const recent = asker && { index: asker.index, open }
   const askers = [recent, ...summaries.map(({ asked }) => asked)]
   const [first] = askers.flatMap((one) => one ?? []).sort((a, b) => a.index - b.index)
   const seen = summaries.reduce((sum, { opens }) => sum + opens, opened.length)

@@ -35,6 +35,7 @@ export function memberEnd(view: MemberView): MemberEnd {
     endRecord: view.end as Bodies['end'] | null,
     departure: ended?.departure ?? null, endedAt: ended?.at ?? null,
     ...origin.terminable && { terminable: true },
+    ...origin.elastic !== undefined && { elastic: origin.elastic },
   }
 }
 
@@ -76,7 +77,7 @@ export function metricView(metric: Metric, merge: Merge, metrics: Metrics, role:
     const isPool = (rank: number): boolean => role.ranks.get(rank)?.isPool === true
     const pooled = hasPool ? sample.ranks.subarray(0, sample.n).filter(isPool).length : 0
     const launch = closed !== null ? closed.launch : merge.pickedLaunch()
-    return { ...shown, expected: ranksLogging(family, launch) + pooled }
+    return { ...shown, expected: launch?.isElastic ? sample.n : ranksLogging(family, launch) + pooled }
   }
   const row = rowOf(sealed ? newest : null)
   const before = !sealed && newest !== null && row.count < row.expected && { lastSealed: rowOf(newest) }

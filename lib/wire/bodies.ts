@@ -49,6 +49,7 @@ export const originSchema: z.ZodMiniType<Origin> = z.object({
   follows: z.optional(z.object({ jobs: whole, processes: whole })),
   gpus: z.optional(text),
   guest: z.optional(z.literal(true)),
+  leadsTo: z.optional(text),
   supervisors: z.optional(whole),
   head: z.optional(text),
   candidates: z.optional(z.array(text)),
@@ -56,6 +57,7 @@ export const originSchema: z.ZodMiniType<Origin> = z.object({
   jobRank: z.optional(whole),
   jobRole: z.optional(z.string()),
   pool: z.optional(z.literal(true)),
+  elastic: z.optional(text),
   inherited: z.optional(z.object({
     run: text, step: whole, launch: whole,
     legacy: z.optional(z.literal(true)), ordered: z.optional(z.literal(true)),

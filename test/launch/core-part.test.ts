@@ -123,11 +123,11 @@ describe('the part of a supervisor', () => {
   })
 
   test.each([
-    ['--rdzv-id J --rdzv-backend c10d --rdzv-endpoint h0:29400', torchId('J'), { host: 'h0' }],
+    ['--rdzv-id J --rdzv-backend c10d --rdzv-endpoint h0:29400', torchId('J 29400'), { host: 'h0' }],
     ['--rdzv-id none --rdzv-backend c10d --rdzv-endpoint h0:29400', torchAt('h0:29400'), { host: 'h0' }],
     ['--node-rank 0 --master-addr h0 --master-port 7', torchAt('h0:7'), 'here'],
     ['--node-rank 1 --master-addr h0 --master-port 7', torchAt('h0:7'), { host: 'h0' }],
-    ['--rdzv-id J --rdzv-backend etcd --rdzv-endpoint e:1', torchId('J'), 'away'],
+    ['--rdzv-id J --rdzv-backend etcd --rdzv-endpoint e:1', torchId('J '), 'away'],
   ])('torchrun --nnodes 2 %s', (options, meeting, head) => {
     const seat = head === 'here' && { isNodeZero: true }
     expect(part(`torchrun --nnodes 2 ${options} x.py`))

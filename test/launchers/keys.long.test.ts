@@ -21,6 +21,9 @@ const WRAPPERS = {
   'no wrapper': () => `env ${BY_HAND} ${join(BIN, 'python')}`,
 }
 
+/** The node that starts first in each of three jobs. */
+const ORDERS = ['001', '011', '100', '110']
+
 const CELLS = Object.entries(KEYS).flatMap(([key, { flags = '', variables = '', options = '' }]) =>
   Object.entries(WRAPPERS)
     // A flag needs a wrapper, and a wrapper that knows the key needs to know its nodes.
@@ -28,9 +31,9 @@ const CELLS = Object.entries(KEYS).flatMap(([key, { flags = '', variables = '', 
     .filter(([wrapper]) => wrapper !== 'undeclared nodes' || options !== '')
     .flatMap(([wrapper, start]) =>
       (['a shared directory', 'a bucket'] as const).flatMap((storage) =>
-        [0, 1].map((first) => {
+        ORDERS.map((order) => {
           const command = `${variables} ${start(flags)} job.py model ${options}`
-          return { key, wrapper, storage, first, command }
+          return { key, wrapper, storage, order, command }
         }),
       ),
     ),
@@ -49,10 +52,11 @@ async function startEarly(nodes: TwoNodes, node: number, command: string): Promi
   return job
 }
 
-for (const { key, wrapper, storage, first, command } of CELLS) {
-  it(`the key in ${key}, with ${wrapper}, in ${storage}, node ${first} first`, async (context) => {
+for (const { key, wrapper, storage, order, command } of CELLS) {
+  it(`the key in ${key}, with ${wrapper}, in ${storage}, nodes ${order} first`, async (context) => {
     const nodes = await TwoNodes.make(context, storage)
-    for (const step of [0, 4]) {
+    for (const [job, first] of [...order].map(Number).entries()) {
+      const step = 4 * job
       const line = `${command} --first ${step}`
       const jobs =
         wrapper === 'one wrapper'
@@ -61,7 +65,7 @@ for (const { key, wrapper, storage, first, command } of CELLS) {
       const printed = (await nodes.ok(...jobs)).map(({ stdout }) => stdout).join('')
       expect(printed.match(/(?<=resumed: )\w+/g)).toEqual(step === 0 ? ['False', 'False'] : ['True', 'True'])
     }
-    await nodes.expectRuns(training('model', { steps: 8 }))
+    await nodes.expectRuns(training('model', { steps: 12 }))
   })
 }
 

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import type { RunStatus } from '../../lib/record/run-status.ts'
+import { BIN } from '../packages/wheel.ts'
 import { kill } from '../scenario/harness.ts'
 import { BY_HAND, training, TwoNodes } from './two-nodes.ts'
 
@@ -41,6 +42,27 @@ describe('undeclared nodes', () => {
       ...nodes.onBoth(wrapped(stages.map((one, n) => `${barrier(`at${n}`)}; ${one}`).join('; '))),
     )
     await nodes.expectRuns(...(who === 'rank 0' ? [{ name: 'a' }] : []), training('b'), training('c'))
+  })
+
+  it.for([
+    ['a shared directory', 0],
+    ['separate disks', 1],
+  ] as const)(
+    'leave a stage of one node its own run on %s, rank %i late',
+    async ([storage, late], context) => {
+      const nodes = await TwoNodes.make(context, storage)
+      const alone = '[ $NODE = 1 ] || { python job.py a; touch go; }; until [ -e go ]; do sleep 0.1; done'
+      await nodes.ok(...nodes.onBoth(wrapped(`${alone}; ${JOB} b --late ${late}; ${JOB} c`)))
+      await nodes.expectRuns(training('a', { ranks: [0] }), training('b'), training('c'))
+    },
+  )
+
+  it('leave the key to the head that they never reach', async (context) => {
+    const nodes = await TwoNodes.make(context)
+    const script = nodes.write('keyed.py', 'import rankzero\nrankzero.init(key="k").log({"loss": 1})')
+    await nodes.ok(nodes.on(1, wrapped(`${BY_HAND} python ${script}`, '--exit-timeout 4')))
+    const [status] = await nodes.read<RunStatus>('status --json')
+    expect(status).toMatchObject({ key: status?.run, books: { admitted: 1 } })
   })
 
   it('share them on one host too', async (context) => {
@@ -186,6 +208,25 @@ it.for(['', DECLARED])(
     nodes.write('go', '')
     await nodes.ok(...jobs)
     await nodes.expectRuns(training('a'))
+  },
+)
+
+it.for(['rankzero run -- python', join(BIN, 'python')])(
+  'two jobs with one --rdzv-id have a run each: %s',
+  async (start, context) => {
+    const nodes = await TwoNodes.make(context)
+    const python = start === join(BIN, 'python') ? `--no-python ${start}` : ''
+    const launch = python ? 'python' : start
+    const torchrun = `${launch} -m torch.distributed.run --nnodes 2 --rdzv-id 7 --node-rank $NODE`
+    // Each node spells the head's host in its own way.
+    const host = `$([ $NODE = 0 ] && echo h0 || echo ${nodes.net.ip(0)})`
+    const jobs = ['a', 'b'].flatMap((name, n) =>
+      nodes.onBoth(`${torchrun} --rdzv-endpoint ${host}:${29400 + n} ${python} job.py ${name} --pause go`),
+    )
+    await Promise.all(['a-0-0', 'a-0-1', 'b-0-0', 'b-0-1'].map((one) => appears(nodes, `arrived-${one}`)))
+    nodes.write('go', '')
+    await nodes.ok(...jobs)
+    await nodes.expectRuns(training('a'), training('b'))
   },
 )
 

@@ -26,6 +26,11 @@ const torchrun = (n: number, launcher: number, more: Step = {}, restarts = 0, wo
   ...more,
 })
 const onNodes = (nodes: number, more: Step = {}): Step => ({ env: byHand(0, nodes, 0, 1), ...more })
+const elastic = (n: number, world: number, more: Step = {}, port = 1): Step => {
+  const variables = { RANK: n, SIZE: world, LOCAL_SIZE: world, ELASTIC: 1, GLOO_RENDEZVOUS_PORT: port }
+  const env = Object.entries(variables).map(([name, value]) => [`HOROVOD_${name}`, `${value}`])
+  return { env: Object.fromEntries(env), after: 'lives', ...more }
+}
 const [X, Y] = [{ config: 'x' }, { config: 'y' }]
 const [LIVES, FAILS] = [{ after: 'lives' }, { after: 'fails' }] as const
 const TEST = { script: 'test' }
@@ -235,6 +240,12 @@ const CASES: [what: string, Step[], runs: string, verdict: string][] = [
     'AA',
     'nodes',
   ],
+  ['… on undeclared nodes', [X, onNodes(2, { ...Y, undeclared: true })], 'AB', 'config'],
+  ['… on a peer, which follows its head', [X, onNodes(2, { ...Y, root: 'head' })], 'AA', 'first'],
+  ['an elastic job that grows', [elastic(0, 2), elastic(1, 2), elastic(2, 3)], 'AAA', 'first'],
+  ['… from one worker', [elastic(0, 1), elastic(1, 2)], 'AA', 'first'],
+  ['… and replaces a worker', [elastic(0, 2, FAILS), elastic(1, 2), elastic(1, 2)], 'AAA', 'first'],
+  ['… and the next one', [elastic(0, 1, { after: undefined }), elastic(0, 1, Y, 2)], 'AB', 'config'],
   ['… over ssh', [1, 2].map((n) => ({ env: byMpirun(0, 2, n, 1), config: `${n}` })), 'AA', 'nodes'],
 ]
 

@@ -27,6 +27,11 @@ describe('final status', () => {
     })
   })
 
+  it('is failed when a worker crashes after its end record', () => {
+    const seen = [workerExit(1, { exit: null, signal: 'SIGABRT' })]
+    expect(status([member(0), member(1)], seen)).toMatchObject({ status: 'failed', failed: [{ rank: 1 }] })
+  })
+
   it('does not count a worker that we stopped after another one failed', () => {
     const members = [member(0, gone({ signal: 'SIGTERM' })), member(1, gone({ signal: 'SIGKILL' }))]
     const seen = [

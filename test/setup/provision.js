@@ -95,7 +95,7 @@ const stubs = () => step('stubs for the CUDA libraries', async () => {
 const horovod = (folder) => step('Horovod', async () => {
   const built = () => existsSync(folder) && readdirSync(folder).find((name) => name.endsWith('.whl'))
   if (!built()) await run(join(here, 'horovod.sh'), [VENV, folder], HOROVOD_MS)
-  await run(python, ['-m', 'pip', 'install', '--no-deps', join(folder, built())], PIP_MS)
+  await run(python, ['-m', 'pip', 'install', '--no-deps', '--force-reinstall', join(folder, built())], PIP_MS)
 })
 
 /** mpi4py's wheel asks for MPICH by the name of its ABI, which Debian has under another. */

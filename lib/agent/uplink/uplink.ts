@@ -124,11 +124,11 @@ export class Uplink {
 
   found(feed: Feed, dead: boolean): void {
     this.openRanks = null
-    const { instance, origin: { role, rank, pool, parent = '' } } = feed
+    const { instance, origin: { role, rank, pool, elastic, parent = '' } } = feed
     // A child waits for the predecessors of its parent, but not for the end of that parent or of a sibling.
     const { startedAt } = (isChild(feed) && this.#options.feeds.get(parent) || feed).origin
-    // A pool process or standby journal succeeds nobody, so it need not wait for the end of an earlier one.
-    const hasRank = role === 'worker' && pool !== true && !isStandby(feed.reader?.path ?? '')
+    // A pool process, elastic worker or standby journal succeeds nobody, so it waits for no earlier one.
+    const hasRank = role === 'worker' && !pool && !elastic && !isStandby(feed.reader?.path ?? '')
     this.#do({ type: 'found', instance, rank: hasRank ? rank : -1, startedAt, dead })
   }
 

@@ -6,6 +6,7 @@
 import { least } from '../../base/extremes.ts'
 import { Placement, placementOf } from '../../record/call-mark.ts'
 import { NO_ROW, type CallKind } from '../../state/calls/call-logs.ts'
+import { isLatecomer } from '../../state/membership/elastic.ts'
 import {
   MATCH_DOUBT_MS,
   MATCH_FIRST_CALLS,
@@ -146,6 +147,8 @@ const withoutLeader = (question: Question): number =>
 function follow(question: Question, leader: Caller, pair: Pair): Answer | 'ended' | 'ignored' {
   const { caller, call, kind, tick } = question
   if (pair.isIgnored) return 'ignored'
+  // Without a clock, nothing shows how many calls the leader had made when this process joined.
+  if (tick === 0 && isLatecomer(caller.member)) return NO_ROW
   if (tick === 0 && (caller.hasLost || leader.hasLost)) return withoutLeader(question)
   const reference = isNumbered(call) ? null : caller.referenceWith(leader, kind)
   const isRarer = reference !== null && caller.seen(reference.mine) > caller.seen(pair.mine)

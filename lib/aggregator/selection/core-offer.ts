@@ -39,10 +39,11 @@ export class Offer {
     return now - this.until >= JOIN_TIMEOUT_MS
   }
 
-  /** @param guests The hosts whose supervisors have joined the run. */
-  awaitsPeers(now: number, guests: ReadonlySet<string>): boolean {
+  /** @param guests The hosts whose supervisors have joined the run. Null: none has to. */
+  awaitsPeers(now: number, guests: ReadonlySet<string> | null): boolean {
     const admitted = [...this.#admitted.values()]
-    if (admitted.some(({ host, at }) => !guests.has(host) && now - at < JOIN_TIMEOUT_MS)) return true
+    if (admitted.some(({ host, at }) => guests?.has(host) === false && now - at < JOIN_TIMEOUT_MS))
+      return true
     const isComplete = admitted.reduce((sum, { ranks }) => sum + ranks, 0) >= this.missing
     return (
       !isComplete && now < Math.max(this.#openedAt + PEERS_AFTER_START_MS, this.until + PEERS_AFTER_END_MS)

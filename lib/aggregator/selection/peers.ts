@@ -5,9 +5,11 @@
 import { signpostPorts } from '../../agent/discovery/core-signpost.ts'
 import { messageOf } from '../../base/errors.ts'
 import { isRunning } from '../../base/platform.ts'
+import { isLaterRun } from '../../rank/index.ts'
 import { readShared, removeShared } from '../../lock/index.ts'
 import type { SupervisorEvent } from '../../record/index.ts'
 import type { Endpoint } from '../../record/run-status.ts'
+import type { EventView } from '../../state/types.ts'
 import { bindWide, readKeys, type Router } from '../../transport/index.ts'
 import { decodeFrame, encodeFrame } from '../../wire/index.ts'
 import { Offer } from './core-offer.ts'
@@ -30,6 +32,10 @@ export class PeerOffers implements Part {
   readonly #discovery: Discovery
   /** By the rendezvous ID of the launch. */
   readonly #offers = new Map<string, OpenOffer>()
+  /** How many members had joined earlier aggregators. */
+  readonly #membersBefore: number
+  /** Offers of those members, which count once an agent shows that the supervisor is still there. */
+  readonly #unconfirmed: EventView[] = []
   #eventsSeen = 0
   #endpoint: Promise<Endpoint> | undefined
 
@@ -37,14 +43,23 @@ export class PeerOffers implements Part {
     this.#run = run
     this.#listener = listener
     this.#discovery = discovery
+    this.#membersBefore = run.state.roster.list.length
   }
 
   poll(now: number): void {
     const { state, options, session } = this.#run
     if (options.closing || options.time != null || session.closing) return
-    for (const { instance, event: body } of state.events.slice(this.#eventsSeen)) {
-      const event = body as SupervisorEvent
-      if (event.type !== 'offer' || (state.roster.get(instance)?.index ?? -1) < state.present.first) continue
+    const events = [...this.#unconfirmed.splice(0), ...state.events.slice(this.#eventsSeen)]
+    for (const one of events) {
+      const [{ instance }, event] = [one, one.event as SupervisorEvent]
+      if (event.type !== 'offer') continue
+      // Another job's offer may have the rendezvous ID of the live one, and would take its place.
+      const index = state.roster.get(instance)?.index ?? -1
+      if (index < this.#membersBefore && !state.reannounced.has(instance)) {
+        if (state.roster.get(instance)?.hasEnded === false) this.#unconfirmed.push(one)
+        continue
+      }
+      if (index < state.present.first) continue
       const known = this.#offers.get(event.rendezvous)
       const offer = known?.offer.since === event.since ? known.offer : new Offer(event.since, now)
       Object.assign(offer, { missing: event.missing, until: event.until ?? Infinity })
@@ -68,7 +83,8 @@ export class PeerOffers implements Part {
     )
     return [...this.#offers.values()].some(({ offer }) => {
       offer.until = Math.min(offer.until, now)
-      return offer.awaitsPeers(now, guests)
+      // The nodes of a later run need not join this one.
+      return offer.awaitsPeers(now, isLaterRun(offer.decision, this.#run.election.meeting) ? null : guests)
     })
   }
 

@@ -122,8 +122,11 @@ export class Diagnosis implements Part {
     // Without a revision in the reply, the agent sends the identity and the records again.
     if (observation === null) return { id, checked: 0 }
     const { pool, journal = '' } = observation.identity
-    const assigned = pool === true ? this.#options.state.roster.get(journal)?.rank?.rank : undefined
-    if (assigned !== undefined) observation.identity = { ...observation.identity, rank: assigned }
+    const { rank = null, launch = null } = this.#options.state.roster.get(journal) ?? {}
+    if (rank !== null && (pool === true || launch?.isElastic)) {
+      const size = launch?.isElastic && { worldSize: launch.worldSize }
+      observation.identity = { ...observation.identity, rank: rank.rank, ...size }
+    }
     const reply: ProbeReply = { id, checked: processes.observe(observation, now, clockOffsetMs) }
     const process = processes.get(id)
     if (process !== undefined && decoder !== undefined) {

@@ -16,7 +16,7 @@ import { newestLaunch, type FoundHead, type NodeLaunch } from '../../launch/sele
 import { writeJson } from '../../ledger/json-file.ts'
 import { readShared } from '../../lock/meeting.ts'
 import { unusedPath, type Unused } from '../../lock/resume.ts'
-import { parseHost, type Decision } from '../../rank/index.ts'
+import { isLaterRun, meetingOfRun, parseHost, type Decision } from '../../rank/index.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import { readKeys } from '../../transport/index.ts'
 import { encodeFrame } from '../../wire/index.ts'
@@ -35,13 +35,18 @@ type Address = [host: string, port: number, secretFile: string]
 type Answer = FoundHead & { decision?: string | undefined; isOver?: boolean | undefined }
 
 export async function findHead(search: Search): Promise<FoundHead> {
-  const { run, isSameHost } = await askUntil(search, (found) => found.run !== basename(search.own))
+  const { isFirst } = search.launch
+  const { run, isSameHost, decision } = await askUntil(
+    search,
+    (found) => found.run !== basename(search.own) && (found.decision !== undefined || !isFirst),
+  )
   try {
     writeJson(unusedPath(search.own), { joined: run, role: DEFAULT_ROLE } satisfies Unused)
   } catch {
     // The empty run stays.
   }
-  return { run, isSameHost }
+  const isLate = isFirst && isLaterRun(decision, meetingOfRun(run, process.getuid?.() ?? 0))
+  return { run, isSameHost, laterRun: isLate ? (JSON.parse(decision ?? '') as Decision).base : undefined }
 }
 
 /** Adds the head's decision to the job's log, where the ranks of this node wait for it. */
@@ -54,7 +59,7 @@ export async function followHead(
     newestLaunch(lines.filter((one) => 'at' in one)),
     'the caller has reported its launch',
   )
-  const joined = lines.find((one) => 'run' in one)?.run
+  const { run: joined, laterRun } = lines.find((one) => 'run' in one) ?? {}
   const events = readJobLog(path, mark)
   const mine = events.filter((one) => 'home' in one).find(({ claim }) => claim === decided)
   const decisionIn = (answer: Answer): Decision | null => {
@@ -64,7 +69,9 @@ export async function followHead(
   const previous = events.findLast((one) => 'decided' in one)?.decision
   // The head offers a launch until it has noticed the next one.
   const isStale = (answer: Answer): boolean =>
-    answer.isOver === true && isDeepStrictEqual(decisionIn(answer), previous)
+    answer.isOver === true &&
+    (isDeepStrictEqual(decisionIn(answer), previous) ||
+      (!launch.isFirst && decisionIn(answer)?.base === (laterRun ?? '')))
   const found = await askUntil(
     { ...search, launch },
     (one) => one.run === joined && one.decision !== undefined && !isStale(one),

@@ -53,8 +53,8 @@ export interface Launch {
   continuation?: Continuation | undefined
 }
 
-const groupOf = ({ job, worldSize, place: { env } }: Caller): string =>
-  JSON.stringify([job, worldSize, env['SLURM_RESTART_COUNT'], env['TORCHELASTIC_RESTART_COUNT']])
+const groupOf = ({ job, worldSize, elastic, place: { env } }: Caller): string =>
+  JSON.stringify([job, elastic ?? worldSize, env['SLURM_RESTART_COUNT'], env['TORCHELASTIC_RESTART_COUNT']])
 
 const launchPath = ({ dir }: FoundRun, { role }: Caller): string =>
   join(dir, 'launches', sha256(role).slice(0, 16), 'launch.json')
@@ -106,7 +106,7 @@ export async function admit(
   mkdirSync(dir, { recursive: true })
   const takeSeat = ({ id }: Launch): boolean => {
     try {
-      return caller.isPool || createOnce(join(dir, id, caller.seat), '')
+      return caller.isPool || Boolean(caller.elastic) || createOnce(join(dir, id, caller.seat), '')
     } catch (error) {
       if (errnoOf(error) === 'ENOENT') return false // A newer launch has just replaced it.
       throw error

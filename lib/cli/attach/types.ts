@@ -20,6 +20,8 @@ export interface Caller {
   /** Its rank, or the host name of a supervisor that has none. */
   seat: string
   worldSize: number
+  /** The ID of its launch, if that is elastic. Its seat and world size may then differ from the others'. */
+  elastic?: string | null
   isPool: boolean
   isSupervisor: boolean
   /** It may not see the directory of the head node, so it neither creates a run nor misses one. */

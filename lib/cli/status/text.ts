@@ -275,8 +275,9 @@ export function memberTable(
 }
 
 /** An ended rank that failed says how. */
-function stateOf({ rank, pid, host, state }: MemberStatus, failed: readonly Failure[]): string {
-  const how = failed.find((one) => one.rank === rank && one.pid === pid && one.host === host)
+function stateOf({ rank, attempt, pid, host, state }: MemberStatus, failed: readonly Failure[]): string {
+  const how = failed.find((one) =>
+    one.rank === rank && one.pid === pid && one.host === host && (one.attempt ?? attempt) === attempt)
   if (state !== 'ended' || how === undefined) return state
   return how.signal ?? (how.exit === null ? 'failed' : `exit ${how.exit}`)
 }

@@ -82,8 +82,9 @@ export function partOf({ env, facts, identity, command, nproc, declared, supervi
   const own = tasks || above ? meetingId(env, facts, identity).meeting : null
   const { uid } = facts
   const master = masterAddress(`${torch?.endpoint?.host}`, `${torch?.endpoint?.port}`, facts)
+  // Scripts often hard-code the ID. The nodes may spell the endpoint's host differently, but not its port.
   const meeting = own ?? (torch!.runId !== null
-    ? meetingAt('torchelastic', 'torchelastic', torch!.runId, uid)
+    ? meetingAt('torchelastic', 'torchelastic', `${torch!.runId} ${torch!.endpoint?.port ?? ''}`, uid)
     : meetingAt('master', 'torchelastic', master, uid))
   const oneNode = tasks && torch === null && identity.localWorldSize === identity.worldSize
   return {

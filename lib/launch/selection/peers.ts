@@ -32,12 +32,16 @@ export interface NodeLaunch extends NodeClaim {
   at: number
   /** How many ranks this node has. */
   ranks: number
+  /** This node has had no earlier launch with others. */
+  isFirst: boolean
 }
 
 /** What `rankzero attach --find-head` answers. */
 export interface FoundHead {
   run: string
   isSameHost: boolean
+  /** The rendezvous ID of the run of this node's first launch, if the head has trained without it before. */
+  laterRun?: string | undefined
 }
 
 export interface PeersOptions {
@@ -50,8 +54,8 @@ export interface PeersOptions {
   log: EventLog
   /** It has a key or resumes a run, which the other nodes might not. */
   needsDeclaration: boolean
-  /** Opens a journal that leads the ranks of a peer to `run`. `host` is null for the supervisor's own. */
-  open: (run: string, host: string | null) => EventLog
+  /** Opens a journal that leads the ranks of a peer to a run. `host` is null for the supervisor's own. */
+  open: (to: Pick<FoundHead, 'run' | 'laterRun'>, host: string | null) => EventLog
 }
 
 /** It stands for the supervisor's journal in the first run, and copies its events to the head's run. */
@@ -179,26 +183,29 @@ export class Peers implements RunLog {
   #join(head: FoundHead, host: string): void {
     this.#isSettled = true
     this.joined = head.run
-    this.#guest = this.#open(head.run, host)
+    this.#guest = this.#open(head, host)
     for (const event of this.#events) this.#guest?.note(...event)
     if (this.#exit !== null) this.#guest?.end(this.#exit)
     this.#notifyRanks(head)
     say(`rank 0 is on ${host}, so this node logs to its run`)
-    say(`run ${head.run} ${join(this.#options.place.dir, head.run)}`)
+    if (head.laterRun === undefined) say(`run ${head.run} ${join(this.#options.place.dir, head.run)}`)
   }
 
   #useOwnRun(): void {
     if (this.#isSettled) return
     this.#isSettled = true
     this.#search?.abort.abort()
-    if (this.isPeer && !this.#options.needsDeclaration) this.#ownRoute = this.#open(this.#options.run, null)
+    if (this.isPeer && !this.#options.needsDeclaration)
+      this.#ownRoute = this.#open({ run: this.#options.run }, null)
   }
 
-  #open(run: string, host: string | null): EventLog | null {
+  #open(to: Pick<FoundHead, 'run' | 'laterRun'>, host: string | null): EventLog | null {
     try {
-      return this.#options.open(run, host)
+      return this.#options.open(to, host)
     } catch (error) {
-      say(`cannot join run ${run}: ${messageOf(error)}; deliver this node's data with: rankzero sync --all`)
+      say(
+        `cannot join run ${to.run}: ${messageOf(error)}; deliver this node's data with: rankzero sync --all`,
+      )
       return null
     }
   }
@@ -230,12 +237,14 @@ export class Peers implements RunLog {
 
 /**
  * The head's placement of the launch with these `pids`, for peers that have missed an earlier one.
- * Null if no earlier launch has logged, and undefined until one of its ranks calls `init()`.
+ * Null if no earlier launch has logged, or if its ranks have a role or a parent that logs. Undefined until
+ * one of them calls `init()`.
  */
 function decisionOf(events: readonly JobLine[], pids: readonly number[]): Decision | null | undefined {
-  const claims = events.filter((one) => 'home' in one).filter(({ role, under }) => !role && !under)
+  const all = events.filter((one) => 'home' in one)
+  const claims = all.filter(({ role, under }) => !role && !under)
   const own = claims.find(({ pid }) => pids.includes(pid))
-  if (own === claims[0]) return null
+  if (own === claims[0] || (own === undefined && all.some(({ pid }) => pids.includes(pid)))) return null
   const placed = own && placeClaims(events).get(own.claim)
   if (placed === undefined) return undefined
   const { base, verdict, followsTraining, labels } = placed
@@ -260,5 +269,5 @@ export function newestLaunch(claims: readonly (NodeClaim & { at: number })[]): N
   const all = [...byRank.values()]
   const counts = [...new Map(all.map((one) => [one.first, one.count])).values()]
   const ranks = counts.reduce((sum, count) => sum + count)
-  return { ...first, isHead: all.some(({ isHead }) => isHead), ranks }
+  return { ...first, isHead: all.some(({ isHead }) => isHead), ranks, isFirst: first === claims[0] }
 }

@@ -8,7 +8,7 @@ import { spawnSync } from 'node:child_process'
 import { isBucketDir } from '../../base/bucket-dir.ts'
 import { RankzeroError } from '../../base/errors.ts'
 import { cliOf } from '../../daemon/spawn.ts'
-import type { Identity } from '../../rank/index.ts'
+import { elasticLaunchOf, type Identity } from '../../rank/index.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import type { NamedSettings } from '../settings.ts'
 import { isFirst, type Where } from './where.ts'
@@ -140,6 +140,7 @@ function argumentsOf({ env, identity, where, settings, mode }: Request, flags: o
     role: identity.role,
     resume: mode ?? (env.RANKZERO_RESUME || null),
     earlier: where.earlier || null,
+    elastic: elasticLaunchOf(env, identity),
     ...flags,
   }
   const given = Object.entries(options).flatMap(([name, value]) =>

@@ -20,12 +20,12 @@ export const UNANSWERED =
   'this node did not log in an earlier launch, and rank 0 has not named the run of this one. Its values ' +
   'may go to an earlier run. Put rankzero run in front of each launcher.'
 
-/** Whether this rank of a peer has run without `init()`, so the head may know more launches. */
+/** Whether the head may know more launches: it has had one alone, or this rank has run without `init()`. */
 export function hasMissedLaunch(path: string, mine: LoggedClaim, events: readonly JobLine[]): boolean {
   if (!mine.root || mine.root === mine.home || mine.role || mine.under) return false
   const known = new Set(events.flatMap((one) => ('home' in one ? one.pid : [])))
-  const lines = readJobLog<NodeLine>(path, nodesScope(mine.launch)).filter((one) => 'at' in one)
-  return lines.some(({ rank, pid }) => rank === mine.rank && !known.has(pid))
+  const lines = readJobLog<NodeLine>(path, nodesScope(mine.launch))
+  return lines.some((one) => ('run' in one ? one.laterRun : one.rank === mine.rank && !known.has(one.pid)))
 }
 
 /**

@@ -22,7 +22,7 @@ export function withHead({ env, facts, identity, given }: Caller): NodeJS.Proces
   else if (owner?.meeting !== peerMeeting(job)) return env
   // The IDs of resumed and later runs derive from the head's. The first run needs no answer.
   const isLater = readJobLog(path, mark).some((line) => 'rank' in line && line.rank === identity.rank)
-  const run = headRun(path, scope, isLater || given.resume != null, own)
+  const run = headRun(path, scope, isLater || given.resume != null, own, identity.rank)
   if (run === own) return env
   return {
     ...env,
@@ -32,11 +32,13 @@ export function withHead({ env, facts, identity, given }: Caller): NodeJS.Proces
   }
 }
 
-/** Null if the head is on another node, and has not been found. */
-function headRun(path: string, scope: string, waits: boolean, own: string): string | null {
+/** Null if the head is on another node, and the agent has to find out which of its runs this launch has. */
+function headRun(path: string, scope: string, waits: boolean, own: string, rank: number): string | null {
   for (; ; sleepSync(JOB_LOG_POLL_MS)) {
     const lines = readJobLog<NodeLine>(path, scope)
     const [joined, claims] = [lines.find((one) => 'run' in one), lines.filter((one) => 'at' in one)]
+    const isFirstLaunch = claims.every((one) => one.rank !== rank || one.pid === process.pid)
+    if (joined?.laterRun !== undefined && isFirstLaunch && !waits) return null
     if (joined || claims[0] === undefined || claims.some(({ isHead }) => isHead)) return joined?.run ?? own
     if (!waits || Math.abs(wallMs() - claims[0].at) >= HEAD_WAIT_MS) return null
   }

@@ -7,8 +7,9 @@ import {
 import { isRunning } from '../../journal/process.ts'
 import {
   ARGUMENT, commandDigests, describeProgram, identify, isAlone, isSeparateFrom, laterMeeting, launchedBy,
-  meetingId, meetingOfRole, namedOf, partOf, peerMeeting, place, programBase, SINGLE, startOf, stepOf,
-  trialBase, type Env, type Facts, type Identity, type Meeting, type Owner, type Placement, type RunClaim,
+  meetingId, meetingOfRole, namedOf, nodeClaimOf, partOf, peerMeeting, place, programBase, SINGLE, startOf,
+  stepOf, trialBase, type Env, type Facts, type Identity, type Meeting, type Owner, type Placement,
+  type RunClaim,
 } from '../../rank/index.ts'
 import { present } from '../../base/assert.ts'
 import { hostName } from '../../base/platform.ts'
@@ -179,6 +180,7 @@ function claimOf({ env, facts, identity, named, config, given }: Caller, where: 
     labels: labelsOf(env), config, launch: where.scope, pid: facts.pid, start: facts.procStart,
     thread: threadId, exited: [], program: describeProgram(commandWords(), given.config),
     resumes: resumesOf(env, given, where), root: isFirst(where) ? where.root : '',
+    undeclared: Boolean(nodeClaimOf(env, facts, identity, () => false)?.host),
     step: role || identity.pool || where.isSide || where.parent ? '' : stepOf(env, identity, start),
   }
 }

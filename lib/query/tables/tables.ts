@@ -9,6 +9,7 @@
  */
 import type { Ledger } from '../../ledger/index.ts'
 import type { Family, Launch, Metric } from '../../state/model.ts'
+import { isTransient } from '../../state/membership/elastic.ts'
 import { ranksLogging } from '../../state/rows/expected.ts'
 import { checkDimension, splitBy, withCoordinates } from './core-by-dimension.ts'
 import { countedIn, supersededIn, winnersOf, type Order } from '../core-order.ts'
@@ -141,7 +142,7 @@ export function rowPlanOf({ systems, ended }: History, metric: Metric, order: Or
 function expectedIn({ records, steps, starts, of }: Order, family: Family, isSystem: boolean): Int32Array {
   const expected = new Int32Array(steps.length)
   if (isSystem) return expected.fill(new Set(family.shapes.flatMap(({ ranks }) => ranks)).size)
-  const launches = records.map(({ member }) => member.rank!.isPool ? null : member.launch)
+  const launches = records.map(({ member }) => isTransient(member) ? null : member.launch)
   const sizes = new Map([...new Set(launches)].map((launch) => [launch, ranksLogging(family, launch)]))
   const hasPool = sizes.has(null)
   if (!hasPool && sizes.size === 1) return expected.fill(sizes.get(launches[0]!)!)

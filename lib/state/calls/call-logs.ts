@@ -64,7 +64,7 @@ export const hasPeers = (member: Member): boolean =>
   member.rank?.isPool === false &&
   !member.isChild &&
   !member.isInherited &&
-  member.unpack().origin.worldSize > 1
+  (member.unpack().origin.worldSize > 1 || member.launch?.isElastic === true)
 
 export function includes(all: ReadonlySet<string>, some: ReadonlySet<string>): boolean {
   if (all === some || all.size < some.size) return all === some

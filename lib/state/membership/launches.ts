@@ -14,6 +14,7 @@
 import { slackOf } from '../../base/cadence.ts'
 import { greatest, least } from '../../base/extremes.ts'
 import { HEIR_AFTER_MS, LAUNCH_GAP_MS, RANK_OVERLAP_MS } from '../limits.ts'
+import { isWorkerOf } from './elastic.ts'
 import {
   areKin,
   blurOf,
@@ -69,6 +70,10 @@ export class Launches {
     if (isLegacy) {
       const legacy = this.of(role).find(({ kind }) => kind === 'legacy')
       return this.enter(member, legacy ?? this.begin(member, 'legacy'))
+    }
+    if (member.unpack().origin.elastic !== undefined) {
+      const same = this.of(role).findLast((launch) => isWorkerOf(launch, member))
+      return this.enter(member, same ?? this.begin(member, 'ranks'))
     }
     this.pending.add(member)
     return this.retry(member)
@@ -192,7 +197,7 @@ export class Launches {
     launch.job ??= member.job
     launch.span = null
     if (!isChild(member)) launch.ranks.add(member.rank!)
-    if (!isChild(member) && launch.kind === 'ranks' && launch.worldSize === 1) {
+    if (!isChild(member) && launch.kind === 'ranks' && launch.worldSize === 1 && !launch.isElastic) {
       launch.worldSize = member.unpack().origin.worldSize
     }
     if (launch.kind === 'legacy' && member.rank!.role.newest === member) {
@@ -273,6 +278,7 @@ const newLaunch = (
 ): Launch => ({
   role: rank!.role.name,
   kind,
+  ...(origin.elastic !== undefined && { isElastic: true }),
   worldSize: origin.worldSize,
   started: kind === 'legacy' ? -Infinity : started,
   joinedAt,

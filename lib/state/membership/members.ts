@@ -21,6 +21,7 @@ import { greatest } from '../../base/extremes.ts'
 import { HEIR_AFTER_MS, RANK_OVERLAP_MS } from '../limits.ts'
 import { DEFAULT_ROLE, type Origin } from '../../record/index.ts'
 import { areOfOtherJobs, isOlder, Member, type Clock, type Rank, type Role } from '../model.ts'
+import { withElasticRank } from './elastic.ts'
 import { compareRanks, mainRoles, newRole, roleOf, worldSizeOf } from './roles.ts'
 import type { BeatFacts, NoteDraft, Notes } from '../types.ts'
 
@@ -69,9 +70,10 @@ export class Members {
   }
 
   /** null when it is known already: two HELLOs may share a commit. */
-  join(body: Notes['joined'], at: number): Member | null {
-    const { origin } = body
-    if (this.byInstance.has(origin.instance)) return null
+  join(note: Notes['joined'], at: number): Member | null {
+    if (this.byInstance.has(note.origin.instance)) return null
+    const origin = withElasticRank(note.origin, this.recent, this.byInstance.get(note.origin.parent ?? ''))
+    const body = { ...note, origin }
     const rank = origin.role === 'worker' ? this.rank(body) : null
     if (origin.role === 'supervisor' && this.isOriginal(origin)) this.namedRole ??= origin.jobRole ?? null
     const seat = origin.role === 'agent' ? this.node(origin) : rank

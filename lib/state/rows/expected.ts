@@ -1,4 +1,5 @@
 /** How many values a row should have. Pure. */
+import { isTransient } from '../membership/elastic.ts'
 import type { Family, Launch, Member } from '../model.ts'
 
 /** The ranks of a launch that log the family. */
@@ -8,8 +9,8 @@ export function ranksLogging({ shapes }: Family, launch: Launch | null): number 
   return new Set(shapes.flatMap(({ launches }) => [...(launches.get(launch)?.ranks ?? [])])).size
 }
 
-/** For a row with one value of each of these. No row waits for a particular pool process. */
+/** For a row with one value of each of these. No row waits for a particular pool or elastic worker. */
 export function expectedOf(family: Family, members: readonly Member[]): number {
-  const fixed = members.filter(({ rank }) => rank?.isPool !== true)
+  const fixed = members.filter((member) => !isTransient(member))
   return ranksLogging(family, fixed[0]?.launch ?? null) + members.length - fixed.length
 }

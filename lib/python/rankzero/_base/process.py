@@ -36,6 +36,8 @@ class Facts(NamedTuple):
     pidns: int = 0
     netns: int = 0
     """Inodes of the PID and network namespaces, which tell containers of one host apart; 0: unknown."""
+    pbs_nodes: int = 0
+    """How many hosts PBS_NODEFILE lists. It is read only if PALS has set no PMI_SIZE."""
 
 
 def content_of(path: str) -> str:
@@ -145,7 +147,13 @@ def read_facts() -> Facts:
         found.append(ProcessFact(above, int(fields[19]) if known else proc_start(above), name))
         above = int(fields[1]) if known else 0
     namespaces = (pid_namespace(), _namespace_inode("net"))
-    return Facts(pid, proc_start(pid), boot_id(), os.getuid(), tuple(found), *namespaces)
+    return Facts(pid, proc_start(pid), boot_id(), os.getuid(), tuple(found), *namespaces, _pbs_nodes())
+
+
+def _pbs_nodes() -> int:
+    if "PALS_APID" not in os.environ or "PMI_SIZE" in os.environ:
+        return 0
+    return len(set(content_of(os.environ.get("PBS_NODEFILE", "")).lstrip("\ufeff").split()))
 
 
 def temporary_suffix() -> str:

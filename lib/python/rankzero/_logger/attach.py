@@ -14,6 +14,7 @@ from .._base.find_command import cli_of
 from .._base.settings import Settings
 from .._base.texts import as_native
 from .._rank.detect import DEFAULT_ROLE, Identity
+from .._rank.rendezvous import elastic_launch_of
 from .._rank.select_run import Where
 from ..errors import RankzeroError
 from .agent import NATIVE_VARIABLES, NO_API_KEY, NOT_FOR_DAEMONS
@@ -139,6 +140,7 @@ def _arguments(request: Request, flags: Mapping[str, Any]) -> list[str]:
         "role": None if identity.role == DEFAULT_ROLE else identity.role,
         "resume": mode or env.get("RANKZERO_RESUME") or None,
         "earlier": place.earlier or None,
+        "elastic": elastic_launch_of(env, identity),
         **flags,
     }
     given = [

@@ -24,7 +24,7 @@ from .._rank.detect import DEFAULT_ROLE, Identity, Owner, format_owner
 from .._rank.launchers import POD_SOURCES
 from .._rank.owner import leave_mark
 from .._rank.peers import peer_meeting
-from .._rank.rendezvous import head_candidates
+from .._rank.rendezvous import elastic_launch_of, head_candidates
 from .._rank.select_run import Where
 from .._rank.supervisor_env import is_supervised
 from ..errors import RankzeroError
@@ -68,13 +68,14 @@ def open_worker(
     cli = _find_cli(env, say)
     if identity.rank == 0 and (stranger := other_version(cli)) is not None:
         say(stranger)
+    elastic = elastic_launch_of(env, identity)
     origin = {
         **_origin(who, settings.dir, cli), "meeting": meeting, "run": run, "rank": identity.rank,
         "worldSize": identity.world_size, "localRank": identity.local_rank,
         "localWorldSize": identity.local_world_size, **_traces(env, place),
         **_membership(identity.role, identity.pool), **identity.mesh,
         **head_candidates(env, identity.world_size, identity.local_world_size),
-        **({"pod": True} if is_pod else {}),
+        **({"pod": True} if is_pod else {}), **({} if elastic is None else {"elastic": elastic}),
         **({"follows": found.continuation["follows"]} if "follows" in found.continuation else {}),
     }
     local_world = identity.local_world_size or identity.world_size
@@ -121,12 +122,18 @@ def open_worker(
         opened._separate = owner
     else:
         opened._mark_above, opened._mark = before, owner
-        diagnosis.join(opened, origin, env)
-        diagnosis.join_clock(1 if identity.pool else identity.world_size, env, options["purpose"].is_lazy)
+        _follow_training(opened, origin, env, options["purpose"].is_lazy)
     capture = options["capture"]
     opened._lifecycle.start(bool(capture), capture is None and not is_separate and output.is_automatic(env))
     exit_hooks.watch(opened)
     return opened
+
+
+def _follow_training(run: WorkerRun, origin: Mapping[str, Any], env: Dict[str, str], is_lazy: bool) -> None:
+    diagnosis.join(run, origin, env)
+    diagnosis.join_clock(1 if origin.get("pool") else run.world_size, env, is_lazy)
+    if "elastic" in origin:
+        import_module(".horovod_elastic", __package__).follow(run)
 
 
 def _announces(identity: Identity, place: Where, env: Mapping[str, str]) -> bool:

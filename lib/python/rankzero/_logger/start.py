@@ -25,7 +25,7 @@ from .._rank.detect import (
     parse_owner, unexplained_conflicts,
 )
 from .._rank.job import named_of, names_another, names_another_key
-from .._rank.launchers import TORCH_ENV
+from .._rank.launchers import NO_PALS_SIZE, TORCH_ENV
 from .._rank.owner import VARIABLE as OWNER_VARIABLE
 from .._rank.owner import leave_mark, with_mark
 from .._rank.peers import with_head
@@ -420,6 +420,9 @@ def _begin(who: Who, place: select_run.Where, options: Mapping[str, Any]) -> Run
     if place.is_first and not place.earlier and options["key"] == env.get("RANKZERO_RUN", ""):
         # Another rank has sent it the ID of the run that both are beginning.
         options = {**options, "key": None, "resume": None}
+    if place.root == place.job and not place.is_first:
+        # This run has only the ranks of a node that has not found its head, whose run the key belongs to.
+        options = {**options, "key": None, "resume": None}
     settings = read_settings({name: options[name] for name in NAMED}, env, say)
     if settings.overruled and env.get("RANKZERO_RANK", "0") == "0":
         say("%s from init(): under rankzero run, flags and environment variables take precedence."
@@ -429,7 +432,7 @@ def _begin(who: Who, place: select_run.Where, options: Mapping[str, Any]) -> Run
             "so it logs to a separate run. Start the ranks with rankzero run, "
             "or set MASTER_ADDR and MASTER_PORT for all of them." % identity.world_size)
     if identity.source != ARGUMENT:
-        _tell_too_large(identity, say)
+        _tell_ignored(identity, say)
     if identity.rank == 0 and identity.source != ARGUMENT:
         _tell_conflicts(env, identity, say)
     request = resume_request(options, env, settings, identity.pool)
@@ -511,10 +514,10 @@ def _tell_conflicts(env: Mapping[str, str], identity: Identity, say: Say) -> Non
         "run rankzero doctor for details." % (identity.rank, identity.world_size, identity.source, others))
 
 
-def _tell_too_large(identity: Identity, say: Say) -> None:
-    """Nobody would take such a rank: the aggregator refuses it, and with it the agent of its whole node."""
+def _tell_ignored(identity: Identity, say: Say) -> None:
+    """A world without a size, or one that the aggregator would refuse together with the node's agent."""
     for rejected in identity.rejected:
-        if rejected.why.startswith(TOO_LARGE):
+        if rejected.why.startswith(TOO_LARGE) or (rejected.why == NO_PALS_SIZE and identity.world_size == 1):
             say("%s: %s. These variables are ignored, so this is rank %d of %d. "
                 "Correct them, or pass rank and world_size to init()."
                 % (rejected.source, rejected.why, identity.rank, identity.world_size))

@@ -11,7 +11,7 @@ from .._base.digest import digest_of
 from .._base.process import Facts, ProcessFact
 from .detect import Identity
 from .launchers import LOOPBACK, POD_SOURCES, Env, is_slurm_step, jax_coordinator
-from .rendezvous import head_candidates, launch_of, launcher_above
+from .rendezvous import elastic_launch_of, head_candidates, launch_of, launcher_above
 
 COMMAND_WORDS_MAX = 128
 
@@ -43,6 +43,8 @@ class RunClaim(NamedTuple):
     managed: bool = False
     step: str = ""
     root: str = ""
+    elastic: bool = False
+    undeclared: bool = False
 
 
 def command_digests(words: Sequence[str]) -> list[str]:
@@ -69,6 +71,7 @@ def start_of(env: Env, facts: Facts, identity: Identity, is_supervised: bool) ->
         "nodes": _nodes_of(env, identity._replace(local_world_size=local), is_supervised),
         "restarts": int(count) if re.fullmatch("[0-9]{1,9}", count) else 0 if is_elastic else None,
         "worker": f"{identity.local_rank} {_worker_below(above, facts)}" if is_elastic and above else "",
+        "elastic": bool(launch_id) and elastic_launch_of(env, identity) is not None,
     }
 
 

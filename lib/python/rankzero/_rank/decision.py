@@ -27,7 +27,9 @@ def has_missed_launch(path: str, mine: Mapping[str, Any], events: Sequence[Mappi
         return False
     known = {one["pid"] for one in events if "home" in one}
     lines = read_job_log(path, mine["launch"] + " nodes")
-    return any(one.get("rank") == mine["rank"] and one["pid"] not in known for one in lines)
+    return any(
+        "laterRun" in one or (one.get("rank") == mine["rank"] and one["pid"] not in known) for one in lines
+    )
 
 
 def needs_decision(

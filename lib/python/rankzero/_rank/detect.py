@@ -165,6 +165,8 @@ def _read_tuple(launcher: Launcher, env: Env, facts: Facts) -> Union[Claim, Reje
         return Rejected(launcher.source, variables, objection)
 
     world = whole_number(env.get(launcher.world))
+    if launcher.world not in env and launcher.world_from is not None:
+        world = launcher.world_from(env, facts)
     node = whole_number(env.get(launcher.node)) if launcher.node is not None else None
     local = whole_number(env[local_name]) if local_name is not None else None
     if launcher.rank is None:

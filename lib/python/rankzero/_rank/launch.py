@@ -71,6 +71,8 @@ def repeats(earlier: RunClaim, mine: RunClaim) -> bool:
 
 def find_launch(launches: Sequence[Launch], mine: RunClaim) -> Launch | None:
     """The launch that a rank belongs to, or None if it begins the next one."""
+    if mine.elastic:
+        return next((one for one in reversed(launches) if one.members[0].claim.id == mine.id), None)
     started = [] if mine.world == 1 else [one for one in launches if one.has_same_start(mine)]
     vacant = [one for one in started if one.member_of_rank(mine.rank) is None and _awaits(one, mine)]
     if vacant:

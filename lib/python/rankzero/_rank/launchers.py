@@ -22,6 +22,7 @@ POD_SOURCES = (TORCH_ENV, JAX_ENV)
 """An operator gave each pod its rank, so that no launcher outlives the process."""
 LOOPBACK = r"(?i)(127(\.[0-9]{1,3}){3}|localhost|::1|0\.0\.0\.0|::)"
 """Names of every node for itself."""
+NO_PALS_SIZE = "PMI_SIZE is unset, and PALS_LOCAL_SIZE and PBS_NODEFILE give no world size that fits"
 LAUNCHER_NAMES = frozenset((
     "pt_elastic", "torchrun", "accelerate", "deepspeed", "composer", "horovodrun", "mpirun", "mpirun.openmpi",
     "mpirun.mpich", "mpiexec", "mpiexec.openmpi", "mpiexec.mpich", "mpiexec.hydra", "orterun", "prterun",
@@ -49,6 +50,8 @@ class Launcher(NamedTuple):
     """Why its variables, though there, must not be taken."""
     launch: Tuple[str, ...] = ()
     """Variables whose values together name one launch, on every node of it; see _rank/rendezvous.py."""
+    world_from: Optional[Callable[[Env, Facts], int]] = None
+    """Where the variable `world` is unset."""
 
 
 def whole_number(text: Optional[str]) -> Optional[int]:
@@ -110,11 +113,11 @@ def _not_our_worker(env: Env, facts: Facts) -> Optional[str]:
     What came by another way leaked in; what a launcher between it and us gave anew is the inner one's to say.
     """
     parent = whole_number(env.get("RANKZERO_PARENT_PID"))
-    pids = [process.pid for process in facts.ancestors]
+    pids = [facts.pid, *(process.pid for process in facts.ancestors)]
     if parent not in pids:
         return ("RANKZERO_PARENT_PID=%s is not an ancestor of this process"
                 % env.get("RANKZERO_PARENT_PID", ""))
-    for process in facts.ancestors[:pids.index(parent)]:
+    for process in facts.ancestors[:max(0, pids.index(parent) - 1)]:
         if process.name in LAUNCHER_NAMES:
             return "a nested launcher, %s (pid %d), started this process" % (process.name, process.pid)
     for name in ("RANK", "WORLD_SIZE"):
@@ -122,6 +125,16 @@ def _not_our_worker(env: Env, facts: Facts) -> Optional[str]:
             shown = (env.get("RANK", ""), env.get("WORLD_SIZE", ""))
             return "RANK=%s WORLD_SIZE=%s were set by a nested launcher" % shown
     return None
+
+
+def _pals_world(env: Env, facts: Facts) -> int:
+    return (whole_number(env.get("PALS_LOCAL_SIZE")) or 0) * facts.pbs_nodes
+
+
+def _without_pals_size(env: Env, facts: Facts) -> Optional[str]:
+    rank = whole_number(env.get("PALS_RANKID"))
+    fits = rank is not None and rank < _pals_world(env, facts)
+    return None if "PMI_SIZE" in env or fits else NO_PALS_SIZE
 
 
 LAUNCHERS: Tuple[Launcher, ...] = (
@@ -155,8 +168,9 @@ LAUNCHERS: Tuple[Launcher, ...] = (
         ("JSM_NAMESPACE_LOCAL_SIZE",),
     ),
     Launcher(
-        "pals", "PALS_RANKID", "PMI_SIZE", ("PALS_LOCAL_RANKID", "PMI_LOCAL_RANK"), ("PMI_LOCAL_SIZE",),
-        node="PALS_NODEID", when=lambda env: "PALS_APID" in env, launch=("PALS_APID",),
+        "pals", "PALS_RANKID", "PMI_SIZE", ("PALS_LOCAL_RANKID", "PMI_LOCAL_RANK"),
+        ("PMI_LOCAL_SIZE", "PALS_LOCAL_SIZE"), node="PALS_NODEID", when=lambda env: "PALS_APID" in env,
+        objection=_without_pals_size, launch=("PALS_APID",), world_from=_pals_world,
     ),
     Launcher(
         "mvapich2", "MV2_COMM_WORLD_RANK", "MV2_COMM_WORLD_SIZE", ("MV2_COMM_WORLD_LOCAL_RANK",),

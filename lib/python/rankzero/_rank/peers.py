@@ -3,6 +3,7 @@
 A port of lib/rank/peers.ts and lib/logger/selection/peers.ts, which explain it.
 """
 
+import os
 import re
 import time
 from collections.abc import Callable, Mapping
@@ -94,7 +95,7 @@ def with_head(env: Mapping[str, str], facts: Facts, identity: Identity, waits: s
         return own
     if waits == "later" and any(one.get("rank") == identity.rank for one in read_job_log(path, mark)):
         waits = "always"
-    run = _head_run(path, scope, waits == "always", env.get("RANKZERO_RUN", ""))
+    run = _head_run(path, scope, waits == "always", env.get("RANKZERO_RUN", ""), identity.rank)
     if run == env.get("RANKZERO_RUN", ""):
         return own
     if own.get("RANKZERO_HEAD") == host_name():
@@ -102,10 +103,13 @@ def with_head(env: Mapping[str, str], facts: Facts, identity: Identity, waits: s
     return {**own, "RANKZERO_RUN": run or "", PEER_OF: digest_of("run", run, str(facts.uid)) if run else job}
 
 
-def _head_run(path: str, scope: str, waits: bool, own: str) -> str | None:
+def _head_run(path: str, scope: str, waits: bool, own: str, rank: int) -> str | None:
     while True:
         lines = read_job_log(path, scope)
         joined: str | None = next((one["run"] for one in lines if "run" in one), None)
+        is_first_launch = all(one.get("rank") != rank or one["pid"] == os.getpid() for one in lines)
+        if is_first_launch and not waits and any("laterRun" in one for one in lines):
+            return None
         if joined or not lines or any(one["isHead"] for one in lines):
             return joined or own
         if not waits or abs(time.time() * 1000 - lines[0]["at"]) >= HEAD_WAIT_MS:

@@ -100,14 +100,15 @@ def _meeting_value(env: Env, facts: Facts, identity: Identity) -> Tuple[str, str
 
 
 def _elastic_id(env: Env, facts: Facts, identity: Identity) -> str:
-    """torchrun's ID, with its process if that has all ranks and `--max-restarts` is 0.
+    """torchrun's ID. If `--max-restarts` is 0, with its process if that has all ranks, or else its port.
 
     An elastic job can still gain nodes, and then gets a second run. See `elasticId` in meeting.ts.
     """
     name, launcher = env.get("TORCHELASTIC_RUN_ID", ""), launcher_above(facts)
-    is_fixed = _has_all_ranks(identity) and env.get("TORCHELASTIC_MAX_RESTARTS") == "0"
-    if launcher is None or not is_fixed or re.fullmatch(UNNAMED_RENDEZVOUS, name):
+    if env.get("TORCHELASTIC_MAX_RESTARTS") != "0" or re.fullmatch(UNNAMED_RENDEZVOUS, name):
         return name
+    if launcher is None or not _has_all_ranks(identity):
+        return "%s %s" % (name, env.get("MASTER_PORT", ""))
     return "%s %s" % (name, _spelled(launcher, facts))
 
 
@@ -136,6 +137,13 @@ def launch_of(source: str, env: Env) -> Optional[str]:
     names = next((launcher.launch for launcher in LAUNCHERS if launcher.source == source), ())
     values = [env[name] for name in names if env.get(name)]
     return " ".join(values) if values else None
+
+
+def elastic_launch_of(env: Env, identity: Identity) -> Optional[str]:
+    """The ID of an elastic Horovod launch, if the process is one of its workers."""
+    is_launched = identity.source == identity.launcher or identity.world_size > 1
+    is_worker = identity.launcher == "horovod" and not identity.pool and is_launched
+    return launch_of(identity.launcher, env) if is_worker and env.get("HOROVOD_ELASTIC") == "1" else None
 
 
 def launcher_above(facts: Facts) -> Optional[ProcessFact]:

@@ -10,7 +10,7 @@ from .decision import UNANSWERED, UNDECIDED, await_decision, has_missed_launch, 
 from .detect import DEFAULT_ROLE, SINGLE, Identity, Owner, identify, task_of
 from .job import later_meeting, named_of, part_of, program_base, trial_base
 from .job_runs import add_to_job_log, job_runs_path, read_job_log
-from .peers import PEER_OF, peer_meeting
+from .peers import PEER_OF, node_claim_of, peer_meeting
 from .placement import Placement, place
 from .program import describe_program
 from .rendezvous import Meeting, is_alone, launched_by, meeting_id, meeting_of_role
@@ -198,6 +198,7 @@ def _claim_of(me: Caller, where: Where) -> Dict[str, Any]:
         "named": me.named, "labels": _labels_of(env), "config": me.config,
         "launch": where.scope, "pid": facts.pid, "start": facts.proc_start, "thread": 0,
         "root": where.root if where.is_first else "",
+        "undeclared": bool((node_claim_of(env, facts, identity, lambda _: False) or {}).get("host")),
         "step": step_of(env, identity, start) if is_main else "",
     }
 

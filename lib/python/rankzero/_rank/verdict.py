@@ -28,7 +28,7 @@ def _has_several_runs(launches: Sequence[Launch]) -> bool:
 def judge(history: History, mine: RunClaim) -> str:
     shared = [one for one in history.before if mine.nodes == 1 or one.members[0].claim.nodes != 1]
     before = shared or history.before
-    if not before:
+    if not before or (mine.root and not shared):
         return "first"
     if _has_several_runs(before):
         return "several"
@@ -39,7 +39,7 @@ def judge(history: History, mine: RunClaim) -> str:
     if mine.pinned:
         member = last.member_of_rank(mine.rank)
         return "follows" if member is not None and member.exit == 0 else "restart"
-    return verdict if _is_known_to_all(last, mine) else "nodes"
+    return verdict if mine.undeclared or _is_known_to_all(last, mine) else "nodes"
 
 
 def _is_known_to_all(last: Launch, mine: RunClaim) -> bool:
