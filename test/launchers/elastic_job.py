@@ -12,6 +12,7 @@ from pathlib import Path
 
 import horovod.torch as hvd
 import rankzero
+import rankzero.wandb
 import torch
 
 # Horovod orders the first hosts at random, so the job begins with h1 alone.
@@ -19,7 +20,8 @@ HOSTS_AT = {0: "h0:1 h1:1", 4: "h0:1 h1:1 h2:1", 16: "h0:2 h2:1", 24: "h0:2"}
 CRASH_AT, COMMIT_EVERY, STEPS = 11, 4, 32
 
 hvd.init()
-run = rankzero.init(project="p", **({"key": "k", "resume": "allow"} if "key" in sys.argv else {}))
+tracker = rankzero.wandb if "wandb" in sys.argv else rankzero
+run = tracker.init(project="p", **({"key": "k", "resume": "allow"} if "key" in sys.argv else {}))
 model = torch.nn.Linear(1, 1)
 optimizer = hvd.DistributedOptimizer(torch.optim.SGD(model.parameters(), lr=0.1), model.named_parameters())
 worker = os.environ["HOROVOD_HOSTNAME"] + ":" + os.environ["HOROVOD_LOCAL_RANK"]
@@ -50,7 +52,7 @@ def train(state):
         run.log({"loss": loss}, step=None if "stepless" in sys.argv else state.step)
         with open("trained", "a") as file:
             print(json.dumps({"step": state.step, "resets": state.resets, "loss": loss}), file=file)
-        if hvd.rank() == 0 and state.step % 5 == 0:
+        if hvd.rank() == 0 and state.step % 5 == 0 and "plain" not in sys.argv:
             run.log({"accuracy": 1}, step=None if "stepless" in sys.argv else state.step)
         state.step += 1
         if state.step % COMMIT_EVERY == 0:

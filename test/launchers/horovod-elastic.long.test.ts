@@ -19,7 +19,8 @@ function survivingLosses(root: string): number[][] {
 it.concurrent.for([
   ['steps', 0, 'finished'],
   ['stepless key', 0, 'finished'],
-  ['fails', 1, 'failed'],
+  ['stepless plain', 0, 'finished'],
+  ['wandb fails', 1, 'failed'],
 ] as const)('an elastic job is one run: %s', async ([options, code, status], context) => {
   const [nodes, { expect }] = [await TwoNodes.make(context), context]
   nodes.write('hosts', 'h1:1')
@@ -37,7 +38,9 @@ it.concurrent.for([
   expect(rows.map(({ sum, count, expected }) => [sum, count, expected])).toEqual(
     losses.map((all) => [all.reduce((sum, loss) => sum + loss), all.length, all.length]),
   )
+  if (options !== 'stepless key') expect(rows.map(({ step }) => step)).toEqual([...losses.keys()])
   const [shown] = await nodes.read<RunStatus>('status --json')
   expect(shown?.failed[0]).toMatchObject({ rank: 0, host: 'h1', recovered: code === 0 })
+  if (options === 'steps') expect(shown?.findings[0]?.message).toMatch(/SIGKILL at step 1[01]\b/)
   await nodes.expectRuns({ status, pending: 0 })
 })

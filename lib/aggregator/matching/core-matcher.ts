@@ -94,7 +94,8 @@ export class Matcher implements Leaders {
     const matching = this.begin(batch, from)
     if (!hasPeers(member)) return matching.calls.length === 0 ? null : matching
     const isMarked = matching.calls.some(({ type }) => type !== 'rewind')
-    const caller = isMarked ? this.#callerOf(member) : this.#callers.get(member.index)
+    const hasLog = isMarked || (matching.calls.length > 0 && member.launch?.isElastic === true)
+    const caller = hasLog ? this.#callerOf(member) : this.#callers.get(member.index)
     if (caller === undefined) return null
     caller.reportsLoss ||= batch.payloads.some(({ kind }) => kind === Kind.lost)
     caller.namesSteps =

@@ -61,8 +61,9 @@ export function stepOf(question: Question, leaders: Leaders): Answer {
     const [leader, pair] = next
     const wait = pair.isPartial && isNew(pair.mine) ? waitForNewNames(question, leaders) : null
     const answer = wait ?? follow(question, leader, pair)
-    if (answer === 'ended') curveEnd = Math.max(curveEnd ?? -1, lastStepOf(pair.theirs))
-    else if (answer !== 'ignored') return answer
+    if (answer !== 'ended' && answer !== 'ignored') return answer
+    if (answer === 'ended' && !retrains(question, leader))
+      curveEnd = Math.max(curveEnd ?? -1, lastStepOf(pair.theirs))
   }
   if (curveEnd !== null) return continueCurve(question, curveEnd)
   const wait =
@@ -72,6 +73,13 @@ export function stepOf(question: Question, leaders: Leaders): Answer {
   // An ignored leader may have moved its first calls.
   return caller.log.hasDrifted && kind.pinned === 0 ? Math.max(call.step, kind.lastStep + 1) : call.step
 }
+
+/**
+ * The worker has restored a state after the leader's death, and its own count says where training goes on.
+ * Step 0 may be the guess of a worker that could not look that step up.
+ */
+const retrains = ({ caller: { member, log }, call }: Question, leader: Caller): boolean =>
+  member.launch?.isElastic === true && log.rewinds > leader.log.rewinds && !log.hasDrifted && call.step > 0
 
 const isNew = (kinds: readonly CallKind[]): boolean =>
   kinds.every(({ places, pinned }) => places.length === pinned)

@@ -1,4 +1,5 @@
 /** Raises one finding per failed attempt, for the ranks that failed first. Pure. */
+import type { FindingStep } from '../../record/finding-text.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import type { Failure } from '../../record/run-status.ts'
 import { withoutSecrets } from '../../record/secrets.ts'
@@ -176,13 +177,22 @@ function followsHang({ culprits, first }: Origin, launch: Launch | undefined, in
   )
 }
 
+function stepOfCrash({ failure, step, at }: Suspect, launch: Launch | undefined): FindingStep {
+  if (launch === undefined) return loggedStep(failure.lastStep)
+  const found = stepInProgress(launch, step ?? 0, failure.lastStep)
+  const retrains = ({ counters, clockOffsetMs }: Launch['processes'][number]): boolean =>
+    counters['resumed'] === 1 && (counters['stepAt'] ?? -Infinity) + clockOffsetMs > at
+  // Elastic workers roll back after a crash, and their counters then no longer describe that moment.
+  const isOutdated = (found.step ?? Infinity) < (failure.lastStep ?? -1) && launch.processes.some(retrains)
+  return isOutdated ? loggedStep(failure.lastStep) : found
+}
+
 function draftOf(id: string, origin: Origin, launch: Launch | undefined): FindingDraft {
-  const { failure: raw, step: own, traceback } = origin.first
+  const { failure: raw, traceback } = origin.first
   // Before the message is cut, which could leave half of a secret.
   const failure = { ...raw, recovered: false, ...(raw.error && { error: withoutSecrets(raw.error) }) }
   const ranks = origin.culprits.map((one) => one.failure.rank).sort((a, b) => a - b)
-  const { lastStep } = failure
-  const at = launch === undefined ? loggedStep(lastStep) : stepInProgress(launch, own ?? 0, lastStep)
+  const at = stepOfCrash(origin.first, launch)
   return {
     id,
     kind: 'crash',

@@ -44,6 +44,8 @@ export interface CallLog {
   step: number
   /** Some call has lost the step that the process counted. */
   hasDrifted: boolean
+  /** How often it has gone back. */
+  rewinds: number
   /** The budget of runs for all its series. */
   runsMax: number
 }
@@ -77,7 +79,7 @@ export function logOf({ logs }: CallLogs, member: Member): CallLog {
   if (log === undefined) {
     const { rank, worldSize } = member.unpack().origin
     const runsMax = rank === 0 ? CALL_RUNS_MAX : CALL_RUNS_MAX / worldSize
-    const counters = { payloadKinds: 0, tick: 0, step: -1, hasDrifted: false, runsMax }
+    const counters = { payloadKinds: 0, tick: 0, step: -1, hasDrifted: false, rewinds: 0, runsMax }
     log = { kinds: [], kindsByKey: new Map(), ticks: newSeries(), ...counters }
     logs.set(member.index, log)
   }
@@ -143,6 +145,7 @@ export function addCall(log: CallLog, kind: CallKind | null, mark: number, count
 export function addRewind(log: CallLog): void {
   for (const kind of log.kinds) kind.lastStep = -1
   log.step = -1
+  log.rewinds++
 }
 
 export const storedNames = ({ layouts }: Member, layout: number): string[] | undefined =>
@@ -152,8 +155,9 @@ export const storedNames = ({ layouts }: Member, layout: number): string[] | und
 export function takeCalls(all: CallLogs, member: Member, batch: Batch, from: number): void {
   if (!hasPeers(member)) return
   const namesOf: NamesOf = (layout) => storedNames(member, layout)
+  const isElastic = member.launch?.isElastic === true
   for (const call of markedCallsOf(batch)) {
-    if (call.seq < from || (call.type === 'rewind' && !all.logs.has(member.index))) continue
+    if (call.seq < from || (call.type === 'rewind' && !isElastic && !all.logs.has(member.index))) continue
     const log = logOf(all, member)
     if (call.type === 'rewind') addRewind(log)
     else addCall(log, kindOf(all, log, call, namesOf), call.mark, call.step)

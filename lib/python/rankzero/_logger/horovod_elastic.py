@@ -69,6 +69,8 @@ def _remember(state: Any) -> None:
 def _rewind(state: Any) -> None:
     if (run := _open_run()) is not None and state in _committed:
         run.load_state_dict(_committed[state])
+        if run._on_restore is not None:
+            run._on_restore()
 
 
 def _offer_tick(state: Any) -> None:
