@@ -220,6 +220,8 @@ export type SupervisorEvent =
    */
   | {
     type: 'offer'; rendezvous: string; since: number; until?: number; missing: number; decision?: string
+    /** The rendezvous ID of the run of the job's first launch with other nodes, once that is known. */
+    firstRun?: string | undefined
     /** With `decision`: the launch lasts as long as this process. */
     holder?: [pid: number, start: number]
   }

@@ -340,6 +340,7 @@ const redirect = z.object({
   /** The answer to HELLO's `peer`. */
   run: z.optional(text),
   decision: z.optional(text),
+  firstRun: z.optional(text),
   /** The launch of that decision has ended on the head node. */
   isOver: z.optional(z.boolean()),
   replayed,

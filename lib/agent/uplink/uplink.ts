@@ -302,9 +302,10 @@ export class Uplink {
         const feed = feeds.get(instance)
         if (!feed) return []
         const { first, next, shelf, layouts } = feed
-        const { job: _, ...own } = feed.origin
-        // A peer belongs to the head's job.
-        const origin = own.meeting === meeting ? feed.origin : { ...own, meeting }
+        const { job, ...own } = feed.origin
+        // A peer belongs to the head's job. If it has found no head, `job` shows that the run is its node's.
+        const origin = own.meeting === meeting ? feed.origin
+          : { ...own, meeting, ...(job === meeting && { job }) }
         const known = first === 1 || layouts.length === 0 ? {} : { layouts }
         const { logged } = feed.counters()
         return [{ origin, first, next, logged, ledger: ledger ?? shelf.ledger, ...known }]

@@ -18,6 +18,7 @@ export class Offer {
   missing = 0
   /** As in the supervisor's event. */
   decision: string | undefined
+  firstRun: string | undefined
   holder: [pid: number, start: number] | undefined
   readonly #openedAt: number
   readonly #admitted = new Map<string, Peer & { host: string; at: number }>()

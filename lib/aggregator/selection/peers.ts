@@ -64,6 +64,7 @@ export class PeerOffers implements Part {
       const offer = known?.offer.since === event.since ? known.offer : new Offer(event.since, now)
       Object.assign(offer, { missing: event.missing, until: event.until ?? Infinity })
       offer.decision ??= event.decision
+      offer.firstRun ??= event.firstRun
       offer.holder ??= event.holder
       this.#offers.set(event.rendezvous, Object.assign(known ?? {}, { offer, instance }))
       if (known === undefined) this.#listen(event.rendezvous).catch(this.#report)
@@ -137,6 +138,7 @@ export class PeerOffers implements Part {
           port,
           run,
           ...(offer.decision && { decision: offer.decision }),
+          ...(offer.firstRun && { firstRun: offer.firstRun }),
           // `until` comes too late for a node that has already begun the next launch.
           ...(offer.holder && !isRunning(...offer.holder) && { isOver: true }),
         })

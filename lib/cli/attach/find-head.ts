@@ -16,7 +16,7 @@ import { newestLaunch, type FoundHead, type NodeLaunch } from '../../launch/sele
 import { writeJson } from '../../ledger/json-file.ts'
 import { readShared } from '../../lock/meeting.ts'
 import { unusedPath, type Unused } from '../../lock/resume.ts'
-import { isLaterRun, meetingOfRun, parseHost, type Decision } from '../../rank/index.ts'
+import { meetingOfRun, parseHost, type Decision } from '../../rank/index.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import { readKeys } from '../../transport/index.ts'
 import { encodeFrame } from '../../wire/index.ts'
@@ -32,11 +32,11 @@ interface Search {
 
 type Address = [host: string, port: number, secretFile: string]
 
-type Answer = FoundHead & { decision?: string | undefined; isOver?: boolean | undefined }
+type Answer = FoundHead & Partial<{ decision: string; firstRun: string; isOver: boolean }>
 
 export async function findHead(search: Search): Promise<FoundHead> {
   const { isFirst } = search.launch
-  const { run, isSameHost, decision } = await askUntil(
+  const { run, isSameHost, firstRun } = await askUntil(
     search,
     (found) => found.run !== basename(search.own) && (found.decision !== undefined || !isFirst),
   )
@@ -45,8 +45,8 @@ export async function findHead(search: Search): Promise<FoundHead> {
   } catch {
     // The empty run stays.
   }
-  const isLate = isFirst && isLaterRun(decision, meetingOfRun(run, process.getuid?.() ?? 0))
-  return { run, isSameHost, laterRun: isLate ? (JSON.parse(decision ?? '') as Decision).base : undefined }
+  const isFirstRun = firstRun === meetingOfRun(run, process.getuid?.() ?? 0)
+  return { run, isSameHost, laterRun: isFirstRun ? undefined : firstRun }
 }
 
 /** Adds the head's decision to the job's log, where the ranks of this node wait for it. */
@@ -105,8 +105,8 @@ async function askUntil(search: Search, accepts: (answer: Answer) => boolean): P
   const askAt = async ([host, port, secretFile]: Address): Promise<Answer> => {
     const reply = await ask({ host, port, keys: readKeys(secretFile) }, hello)
     if (reply.type !== 'REDIRECT' || reply.body.run === undefined) throw new Error('not admitted')
-    const { run, decision, isOver } = reply.body
-    return { run, isSameHost: reply.body.host === hostName(), decision, isOver }
+    const { run, decision, firstRun, isOver } = reply.body
+    return { run, isSameHost: reply.body.host === hostName(), decision, firstRun, isOver }
   }
   for (; ; await sleep(Math.min(RECONNECT_MS_MAX, RECONNECT_MS_MIN + ago(launch.at) / 10))) {
     const found = await Promise.any(addressesOf(search, names).map(askAt)).catch(() => null)

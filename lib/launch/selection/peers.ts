@@ -149,13 +149,15 @@ export class Peers implements RunLog {
     const isOffered = before?.isHead === true && before.at === launch.at
     if (isOffered && this.#decision !== undefined) return
     const pids = claims.filter(({ at }) => at >= launch.at).map(({ pid }) => pid)
-    this.#decision = decisionOf(readJobLog(path, mark), pids)
+    const events = readJobLog(path, mark)
+    this.#decision = decisionOf(events, pids)
     if (isOffered && this.#decision === undefined) return
     if (!isOffered) this.#withdraw()
     this.#offered = launch
     const { rendezvous, at: since, holder } = launch
     const decided = this.#decision === undefined ? {} : { decision: JSON.stringify(this.#decision), holder }
-    this.note({ type: 'offer', rendezvous, since, missing: missingIn(launch), ...decided })
+    const firstRun = firstSharedRun(events)
+    this.note({ type: 'offer', rendezvous, since, missing: missingIn(launch), firstRun, ...decided })
   }
 
   #withdraw(): void {
@@ -249,6 +251,14 @@ function decisionOf(events: readonly JobLine[], pids: readonly number[]): Decisi
   if (placed === undefined) return undefined
   const { base, verdict, followsTraining, labels } = placed
   return { base, verdict, followsTraining, labels, order: 0 }
+}
+
+/** A short launch can be over before its peers have found the head, so later offers name its run too. */
+function firstSharedRun(events: readonly JobLine[]): string | undefined {
+  const first = events
+    .filter((one) => 'home' in one)
+    .find(({ undeclared, role, under }) => undeclared && !role && !under)
+  return first && placeClaims(events).get(first.claim)?.base
 }
 
 /** The ranks whose supervisors have yet to join. */
