@@ -167,7 +167,7 @@ describe('doctor', () => {
     })
     const all = said.findings.map(({ what }) => what).join('\n')
     expect(all).toMatch(/srun .* did not report its version/)
-    expect(all).toMatch(/is Python 3\.7\.1; the Python client needs 3\.8/)
+    expect(all).toMatch(/is Python 3\.7\.1; the Python client needs 3\.11/)
     expect(all).toMatch(/Python has rankzero 0\.0\.9 /)
     expect(said.limits.openFiles).toBeGreaterThan(0)
     expect(said.limits.somaxconn).toBeGreaterThan(0)
