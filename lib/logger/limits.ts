@@ -22,6 +22,10 @@ export const STEP_MAX = Number.MAX_SAFE_INTEGER
 export const REENTRANT_MAX = 1024
 /** The logger's one timer (ms): looks at the agent's beat, writes counted losses. */
 export const LOGGER_TICK_MS = 1000
+/** How often (ms) rank 0 records the state of a progress bar … */
+export const OPEN_LINE_MS = 5000
+/** … and each other rank, of which there can be thousands. */
+export const OPEN_LINE_OTHER_RANKS_MS = 60_000
 /** A beat older than this (ms) starts an agent; 5 ticks, so that a busy node is no false alarm. */
 export const BEAT_STALE_MS = 5000
 /**

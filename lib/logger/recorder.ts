@@ -127,6 +127,11 @@ export class Recorder {
     this.#between('text', text, () => this.#payload(Kind.text, { printed: line, ...cut, stream }))
   }
 
+  /** The state of a line that has not ended, which only the dashboard shows. */
+  openLine(text: string, stream: 'stdout' | 'stderr'): void {
+    this.#between('text', text, () => this.#payload(Kind.text, { open: cutText(text).line, stream }))
+  }
+
   asset(dir: string, source: AssetSource, options: AssetOptions = {}): void {
     this.say('asset', (step) => {
       const body = assetBody(dir, source, { step, ...options })

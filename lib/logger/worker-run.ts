@@ -17,8 +17,8 @@ import { DEFAULT_ROLE, type Bodies, type Mesh } from '../record/index.ts'
 import { parseState, STATE_KEY, type Continuation } from '../record/run-state.ts'
 import { closeUnlessCrashed } from './exit/after-end.ts'
 import { callsOf } from './calls.ts'
-import { Capture } from './capture/capture.ts'
-import { OutputLog } from './capture/output.ts'
+import type { Capture } from './capture/capture.ts'
+import { captureFor, OutputLog } from './capture/output.ts'
 import { isPending, noteCrash, runIdOf, waitForAll, waitLater, type Delivery } from './exit/deliveries.ts'
 import { addEndedRun } from './exit/ended-runs.ts'
 import { ledgerPath } from '../ledger/run-paths.ts'
@@ -182,8 +182,8 @@ export class WorkerRun implements Run {
     this.shouldStop = shouldStopOf(recorder, () => this.#closed ? null : journal.path, facts.worldSize)
     this.end = () => this.#ending ??= this.#end()
     const say = (line: string): void => sayLine(facts.rank, line)
-    this.#capture = facts.capture === 'automatic' ? new OutputLog(recorder, say)
-      : facts.capture ? new Capture((line, stream) => recorder.text(line, stream)) : null
+    this.#capture = facts.capture === 'automatic' ? new OutputLog(recorder, say, facts.rank)
+      : facts.capture ? captureFor(recorder, facts.rank, (line, stream) => recorder.text(line, stream)) : null
     this.#pod = new PodNews(journal, say, facts.isPod && !facts.isSupervised())
     this.#timer = setInterval(() => this.#tick(), LOGGER_TICK_MS).unref()
     process.on('exit', this.#onExit)

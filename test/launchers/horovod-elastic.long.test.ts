@@ -41,6 +41,6 @@ it.concurrent.for([
   if (options !== 'stepless key') expect(rows.map(({ step }) => step)).toEqual([...losses.keys()])
   const [shown] = await nodes.read<RunStatus>('status --json')
   expect(shown?.failed[0]).toMatchObject({ rank: 0, host: 'h1', recovered: code === 0 })
-  if (options === 'steps') expect(shown?.findings[0]?.message).toMatch(/SIGKILL at step 1[01]\b/)
+  if (options === 'steps') expect(shown?.findings?.[0]?.message).toMatch(/SIGKILL at step 1[01]\b/)
   await nodes.expectRuns({ status, pending: 0 })
 })

@@ -1,10 +1,11 @@
 /** init({ capture: true }): what this process prints goes into text records as well, line by line. */
 import { TextDecoder } from 'node:util'
-import { wallMs } from '../../base/clock.ts'
+import { monotonicMs, wallMs } from '../../base/clock.ts'
 import { Lines } from '../../record/lines.ts'
 
 const STREAMS = ['stdout', 'stderr'] as const
 type Stream = typeof STREAMS[number]
+type Take = (line: string, stream: Stream) => void
 type Write = NodeJS.WriteStream['write']
 
 /**
@@ -15,9 +16,10 @@ type Write = NodeJS.WriteStream['write']
 export class Capture {
   private readonly taps: Tap[]
 
-  /** `text` must not throw. */
-  constructor(text: (line: string, stream: Stream) => void) {
-    this.taps = STREAMS.map((stream) => new Tap(process[stream], (line) => text(line, stream)))
+  /** Neither callback may throw. `open` gets the changed state of an unfinished line, at most every `ms`. */
+  constructor(text: Take, open: { take: Take; ms: number } = { take() {}, ms: Infinity }) {
+    this.taps = STREAMS.map((stream) => new Tap(
+      process[stream], (line) => text(line, stream), (line) => open.take(line, stream), open.ms))
   }
 
   /** Now and then: records rows that progress bars might still have come back to. */
@@ -41,8 +43,15 @@ class Tap {
   /** Recording a line must not record what that prints. */
   private busy = false
   private stopped = false
+  private readonly open: { take: (line: string) => void; ms: number; recorded: string; dueAt: number }
 
-  constructor(stream: NodeJS.WriteStream, text: (line: string) => void) {
+  constructor(
+    stream: NodeJS.WriteStream,
+    text: (line: string) => void,
+    take: (line: string) => void,
+    ms: number,
+  ) {
+    this.open = { take, ms, recorded: '', dueAt: 0 }
     this.stream = stream
     this.text = text
     const before = this.before = stream.write
@@ -57,6 +66,10 @@ class Tap {
 
   settle(): void {
     this.guarded(() => this.lines.settle(wallMs()))
+    const [{ open }, text] = [this, this.lines.open()?.text ?? '']
+    if (this.stopped || text === open.recorded || monotonicMs() < open.dueAt) return
+    open.dueAt = monotonicMs() + open.ms
+    open.take(open.recorded = text)
   }
 
   stop(): void {
@@ -81,7 +94,11 @@ class Tap {
     if (this.busy || this.stopped) return
     this.busy = true
     try {
-      for (const line of read()) this.text(line)
+      for (const line of read()) {
+        // Readers drop the unfinished line at the next finished one.
+        this.open.recorded = ''
+        this.text(line)
+      }
     } catch {
       // A chunk that is none: write() has said so already.
     }

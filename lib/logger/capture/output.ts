@@ -1,7 +1,13 @@
 /** Records printed output by default. A rate limit keeps it from displacing metrics. */
 import { monotonicMs } from '../../base/clock.ts'
 import { Capture } from './capture.ts'
-import { OUTPUT_BURST_BYTES, OUTPUT_BYTES_PER_S, OUTPUT_LINE_BYTES } from '../limits.ts'
+import {
+  OPEN_LINE_MS,
+  OPEN_LINE_OTHER_RANKS_MS,
+  OUTPUT_BURST_BYTES,
+  OUTPUT_BYTES_PER_S,
+  OUTPUT_LINE_BYTES,
+} from '../limits.ts'
 import type { Recorder } from '../recorder.ts'
 
 /** The `capture` option of `init()`, or else the variable that `rankzero run` sets. */
@@ -10,16 +16,27 @@ export function captureOf(option: unknown, env: NodeJS.ProcessEnv): boolean | 'a
   return /^\s*(yes|1|true|on)\s*$/i.test(env['RANKZERO_CAPTURE'] ?? '') && 'automatic'
 }
 
+export const captureFor = (
+  recorder: Recorder,
+  rank: number,
+  take: ConstructorParameters<typeof Capture>[0],
+): Capture =>
+  new Capture(take, {
+    take: (line, stream) => recorder.openLine(line, stream),
+    ms: rank === 0 ? OPEN_LINE_MS : OPEN_LINE_OTHER_RANKS_MS,
+  })
+
 export class OutputLog {
   readonly #recorder: Recorder
   readonly #say: (line: string) => void
-  readonly #capture = new Capture((line, stream) => this.#take(line, stream))
+  readonly #capture: Capture
   #allowance = OUTPUT_BURST_BYTES
   #refilledAt = monotonicMs()
   #skipped = 0
   #hasWarned = false
 
-  constructor(recorder: Recorder, say: (line: string) => void) {
+  constructor(recorder: Recorder, say: (line: string) => void, rank: number) {
+    this.#capture = captureFor(recorder, rank, (line, stream) => this.#take(line, stream))
     this.#recorder = recorder
     this.#say = say
   }

@@ -45,8 +45,8 @@ class Run:
 
     _first_step = 0
     """Where calls without a step begin."""
-    _on_restore: Callable[[], None] | None = None
-    """Tells a drop-in that counts steps itself that a framework has loaded an earlier state."""
+    _on_restore: Callable[[Callable[[], int]], None] | None = None
+    """A framework has loaded an earlier state. A drop-in that counts steps gets a lookup of the next one."""
     _parent_dir: Optional[str] = None
     """Of a new fork: the directory of the run that it was copied from."""
     _counts_rows = False

@@ -51,6 +51,11 @@ class Screen:
         self._at -= done
         return lines
 
+    def open_line(self) -> str:
+        """The unfinished line as it is shown now, or "" if there is none."""
+        states = [state for row in self._rows[self._at :] for state in row.split("\r") if state.strip()]
+        return states[0] if states else ""
+
     def flush(self) -> List[str]:
         lines, self._rows, self._left_at, self._at = self._rows, [""], [], 0
         return lines
@@ -120,6 +125,11 @@ class Tap:
     def settle(self) -> None:
         self._tell(self._screen.settle)
 
+    def open_line(self) -> tuple[str, str]:
+        """The name of the stream, and its unfinished line."""
+        with self._lock:
+            return self._name, self._screen.open_line()
+
     def _tell(self, finished: Callable[[], List[str]]) -> None:
         with self._lock:
             lines = finished()
@@ -148,6 +158,9 @@ class Capture:
     def settle(self) -> None:
         for tap in self._taps:
             tap.settle()
+
+    def open_lines(self) -> Dict[str, str]:
+        return dict(tap.open_line() for tap in self._taps)
 
     def close(self) -> None:
         for tap in self._taps:

@@ -5,6 +5,7 @@ aggregator matches the calls of a worker that has joined later (`_base/ticks.py`
 """
 
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 from weakref import WeakKeyDictionary, ref
 
@@ -70,7 +71,12 @@ def _rewind(state: Any) -> None:
     if (run := _open_run()) is not None and state in _committed:
         run.load_state_dict(_committed[state])
         if run._on_restore is not None:
-            run._on_restore()
+            run._on_restore(partial(_next_step, run))
+
+
+def _next_step(run: WorkerRun) -> int:
+    run._settle(has_step=False)
+    return run._step
 
 
 def _offer_tick(state: Any) -> None:

@@ -166,7 +166,7 @@ class Lifecycle:
         # A supervisor prints this warning itself.
         self._pod = PodNews(self._journal, self._say, facts.is_pod and not facts.is_supervised())
         if capture or is_automatic:
-            self._output = OutputLog(self._recorder, self._say, is_requested=capture)
+            self._output = OutputLog(self._recorder, self._say, is_requested=capture, rank=self.facts.rank)
         forks.start_thread(self._thread.start)
         # In this thread: a hook that is added while an optimizer runs the others would raise in that step.
         when_imported("torch", partial(_start_autolog, ref(self)))

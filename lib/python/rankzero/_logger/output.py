@@ -10,7 +10,13 @@ from time import monotonic
 from typing import Any
 
 from .._base.format import Kind
-from .._base.limits import OUTPUT_BURST_BYTES, OUTPUT_BYTES_PER_S, OUTPUT_LINE_BYTES
+from .._base.limits import (
+    OPEN_LINE_MS,
+    OPEN_LINE_OTHER_RANKS_MS,
+    OUTPUT_BURST_BYTES,
+    OUTPUT_BYTES_PER_S,
+    OUTPUT_LINE_BYTES,
+)
 from .._base.values import cut_text
 from .capture import Capture
 from .recorder import Recorder
@@ -27,7 +33,7 @@ def is_automatic(env: Mapping[str, str]) -> bool:
 class OutputLog:
     """Records both streams until `close()`. A rate limit keeps automatic output from displacing metrics."""
 
-    def __init__(self, recorder: Recorder, say: Callable[[str], None], is_requested: bool) -> None:
+    def __init__(self, recorder: Recorder, say: Callable[[str], None], is_requested: bool, rank: int) -> None:
         self._recorder = recorder
         self._say = say
         self._is_requested = is_requested
@@ -36,6 +42,10 @@ class OutputLog:
         self._refilled_at = monotonic()
         self._skipped = 0
         self._has_warned = False
+        self._open_lines: dict[str, str] = {}
+        """The recorded state of each stream's unfinished line."""
+        self._open_line_s = (OPEN_LINE_MS if rank == 0 else OPEN_LINE_OTHER_RANKS_MS) / 1000
+        self._open_line_due = 0.0
         self._capture = Capture(self._take)
 
     def tick(self) -> None:
@@ -50,6 +60,7 @@ class OutputLog:
                     "this rank prints too fast, so some lines are missing from rankzero console and the "
                     "Logs tab. Print less, or pass --no-capture to rankzero run."
                 )
+        self._note_open_lines()
         self._drain()
 
     def close(self) -> None:
@@ -68,6 +79,16 @@ class OutputLog:
         else:
             self._skipped += 1
 
+    def _note_open_lines(self) -> None:
+        """A progress bar may never end its line, and a killed process cannot record it later."""
+        if monotonic() < self._open_line_due:
+            return
+        for stream, line in self._capture.open_lines().items():
+            if line != self._open_lines.get(stream, ""):
+                self._open_lines[stream] = line
+                self._open_line_due = monotonic() + self._open_line_s
+                self._queue.append({"open": cut_text(line)["line"], "stream": stream})
+
     def _spend(self, length: int) -> bool:
         now = monotonic()
         refill = (now - self._refilled_at) * OUTPUT_BYTES_PER_S
@@ -78,6 +99,8 @@ class OutputLog:
         return True
 
     def _enqueue(self, line: str, stream: str) -> None:
+        # Readers drop the unfinished line at the next finished one.
+        self._open_lines.pop(stream, None)
         body = {**cut_text(line), "stream": stream}
         if not self._is_requested:
             body["printed"] = body.pop("line")

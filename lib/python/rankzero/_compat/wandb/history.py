@@ -44,8 +44,8 @@ class History:
         self._is_shared = is_shared
         self._last_steps: dict[str, int] = {}
         """The last step of each metric, among the values that wandb would keep."""
-        self._is_restored = False
-        run._on_restore = partial(setattr, self, "_is_restored", True)
+        self._restored: Callable[[], int] | None = None
+        run._on_restore = partial(setattr, self, "_restored")
 
     def log(self, data: Mapping[str, Any], step: Any = None, commit: bool | None = None) -> None:
         """As `wandb.log()`, but it warns where wandb raises.
@@ -66,8 +66,8 @@ class History:
             data = self._flatten(data, (), {})
         summary = self._summary
         with summary.lock:
-            if self._is_restored:
-                self._go_back(step)
+            if self._restored is not None:
+                self._go_back(step, self._restored)
             at = self.step
             if step is not None and step != at:
                 if step < at:
@@ -99,13 +99,11 @@ class History:
             if row:
                 self._summary.commit(row, self._row_step)
 
-    def _go_back(self, step: int | None) -> None:
+    def _go_back(self, step: int | None, next_step: Callable[[], int]) -> None:
         """The run discards the steps after the restored state, so they must be accepted again."""
-        self._is_restored = False
+        self._restored = None
         self._last_steps.clear()
-        if step is None:
-            self._run._settle(has_step=False)
-        self.step = self._run._step if step is None else step
+        self.step = next_step() if step is None else step
 
     def _log_late(self, data: Mapping[str, Any], step: int) -> None:
         """wandb ignores a call below the current step. Its values are kept unless they could replace one."""
