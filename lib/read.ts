@@ -144,7 +144,7 @@ export async function waitForRun(
 export interface RunsOptions extends ReadOptions, RunQuery {}
 
 /** Options of `rows()` of a list of runs. */
-export interface RowsOptions<By extends string, X extends boolean> {
+export interface RowsOptions<By extends string, X extends boolean, Abandoned extends boolean = false> {
   /** Include only this role. */
   role?: string
   /** A mesh dimension. Gives one row per coordinate, in a column of that name. */
@@ -155,11 +155,14 @@ export interface RowsOptions<By extends string, X extends boolean> {
   samples?: number
   /** Add the columns `x` and `stepMetric`, for the axis that `define()` declared. */
   x?: X
+  /** Select the rows that rewinds and restarts have replaced, as in `RunReader.rows`. */
+  abandoned?: Abandoned
 }
 
 /** A row of `rows()`, with the columns that its options add. */
-export type RowWith<By extends string, X extends boolean> =
+export type RowWith<By extends string, X extends boolean, Abandoned extends boolean = false> =
   MergedRow & Record<By, number | null> & (X extends true ? XColumns : unknown)
+  & (Abandoned extends true ? { branch: number } : unknown)
 
 /** The array that `runs()` returns. */
 export interface Runs extends Array<RunReader> {
@@ -168,9 +171,9 @@ export interface Runs extends Array<RunReader> {
    * @param metric The metrics to include.
    * @param options Which rows and columns to include.
    */
-  rows<By extends string = never, X extends boolean = false>(
-    metric?: Metrics, options?: RowsOptions<By, X>,
-  ): Selection<{ run: string } & RowWith<By, X>>
+  rows<By extends string = never, X extends boolean = false, Abandoned extends boolean = false>(
+    metric?: Metrics, options?: RowsOptions<By, X, Abandoned>,
+  ): Selection<{ run: string } & RowWith<By, X, Abandoned>>
 }
 
 /**
@@ -348,12 +351,14 @@ export class RunReader {
    * @param options.samples Include at most this many steps per metric and role: evenly spread, with the
    * extremes, a non-finite value, and the first and last step. The rows themselves are unchanged.
    * @param options.x Add the columns `x` and `stepMetric`, for the axis that `define()` declared.
+   * @param options.abandoned Select the rows that rewinds and restarts have replaced instead. The column
+   * `branch` tells their stretches of training apart. It excludes `by`, `samples` and `x`.
    * @throws RankzeroError `USAGE` if `steps` or `samples` is invalid.
    */
-  rows<By extends string = never, X extends boolean = false>(
+  rows<By extends string = never, X extends boolean = false, Abandoned extends boolean = false>(
     metric?: Metrics,
-    options: { role?: string; by?: By; steps?: Steps; samples?: number; x?: X } = {},
-  ): Selection<RowWith<By, X>> {
+    options: { role?: string; by?: By; steps?: Steps; samples?: number; x?: X; abandoned?: Abandoned } = {},
+  ): Selection<RowWith<By, X, Abandoned>> {
     const wanted = tableOptionsOf(metric, options)
     return this.#select((ledger) => rowTables(ledger, wanted))
   }
@@ -488,8 +493,9 @@ function* eachOf<One>(dir: string, read: (ledger: Ledger) => Iterable<One>): Gen
 }
 
 const tableOptionsOf = (
-  metric: Metrics | undefined, { role, by, steps, samples, x }: RowsOptions<string, boolean> = {},
-): TableOptions => ({ ...optionsFor(metric), ...stepsOfOptions({ steps, samples }), role, by, x })
+  metric: Metrics | undefined,
+  { role, by, steps, samples, x, abandoned }: RowsOptions<string, boolean, boolean> = {},
+): TableOptions => ({ ...optionsFor(metric), ...stepsOfOptions({ steps, samples }), role, by, x, abandoned })
 
 /** What is wrong with a ledger is told as Node tells warnings: the rest of it can be read. */
 const optionsFor = (metric: Metrics | undefined): Options => ({

@@ -1,6 +1,7 @@
 /** Applies `define(metric, merge=...)` to collected records. Pure. */
 import { append, partOf, resultOf, survivorsOf, type Part } from '../state/rows/combine.ts'
 import { modeAt, type MergeRules } from '../state/rows/merge-rules.ts'
+import { passOf } from '../state/rewinds/passes.ts'
 import type { Metric } from '../state/model.ts'
 import { orderOf, type Order } from './core-order.ts'
 import type { Records } from './core-records.ts'
@@ -10,8 +11,12 @@ export interface Merging {
   metrics: { merges: MergeRules }
 }
 
-/** The same order, in which the last record of each process and step holds the combination of its values. */
-export function withMerged(order: Order, metric: Metric, merging: Merging): Order {
+/**
+ * The same order, in which the last record of each process and step holds the combination of its values.
+ *
+ * @param byPass Combines the values of each pass apart, for rows that rewinds have abandoned.
+ */
+export function withMerged(order: Order, metric: Metric, merging: Merging, byPass = false): Order {
   if (!merging.metrics.merges.applies(metric)) return order
   const records = order.records.map((one): Records => {
     const column = one.shape.column.get(metric)!
@@ -22,7 +27,7 @@ export function withMerged(order: Order, metric: Metric, merging: Merging): Orde
     }
   })
   const all = orderOf(order.records)
-  for (const { entries, result } of combinations(all, metric, merging)) {
+  for (const { entries, result } of combinations(all, metric, merging, byPass)) {
     const last = entries.at(-1)!
     const { shape, columns, weights } = records[all.of[last]!]!
     columns[shape.column.get(metric)!]![all.at[last]!] = result.value
@@ -51,6 +56,7 @@ function* combinations(
   { records, steps, starts, of, at }: Order,
   metric: Metric,
   { metrics: { merges } }: Merging,
+  byPass = false,
 ): Generator<{ entries: number[]; result: Part }> {
   const modes = records.map(({ member }) => merges.modesOf(member, metric))
   const seqOf = (entry: number): number => records[of[entry]!]!.seqs[at[entry]!]!
@@ -58,7 +64,11 @@ function* combinations(
   for (let row = 0; row < steps.length; row++) {
     for (let from = starts[row]!, to = from + 1; from < starts[row + 1]!; from = to++) {
       const { member } = records[of[from]!]!
-      while (to < starts[row + 1]! && records[of[to]!]!.member === member) to++
+      const pass = byPass ? passOf(member, seqOf(from)) : null
+      while (to < starts[row + 1]! && records[of[to]!]!.member === member) {
+        if (pass !== null && passOf(member, seqOf(to)) !== pass) break
+        to++
+      }
       if (to - from === 1) continue
       const all = Array.from({ length: to - from }, (_, i) => from + i).filter(isMatched)
       if (all.length < 2) continue

@@ -38,6 +38,7 @@ interface Flags extends Shared, QueryFlags {
   steps?: string
   samples?: string
   withX?: true
+  abandoned?: true
   column?: string[]
   project?: string
   of?: string[]
@@ -78,6 +79,7 @@ const readCommand = (): Command => withQueryOptions(command('columns'))
   .option('--steps <A:B>', 'Include only rows or points of steps A to B')
   .option('--samples <N>', 'Include rows or points of at most N steps per metric')
   .option('--with-x', 'Add the columns x and stepMetric to rows or points')
+  .option('--abandoned', 'With --what rows, those that rewinds and restarts have replaced')
   .option('--column <NAME>', 'Include only this column of rows or points; repeatable', repeated)
   .option('--of <RUN>', 'With --what run-rows, a run directory; repeatable', repeated)
   .option('--project <P>', 'With --what use, the project of the calling run')
@@ -212,7 +214,7 @@ async function tablesFrom(
     unmatched: (names: readonly string[]) =>
       say(prefix + printable(noMatch(metric?.join(' '), names, 'metric', role))),
   }
-  if (what === 'rows') return rowTables(ledger, { ...options, by })
+  if (what === 'rows') return rowTables(ledger, { ...options, by, abandoned: flags.abandoned })
   return pointTables(ledger, { ...options, rank })
 }
 

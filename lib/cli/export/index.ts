@@ -24,6 +24,7 @@ interface Flags extends Shared {
   steps?: string
   samples?: string
   withX?: true
+  abandoned?: true
   out?: string
   json?: true
   follow?: true
@@ -80,6 +81,8 @@ export const exportCommand = (): Command => command('export')
   .option('--steps <A:B>', 'Export only steps A to B, both included; A: and :B leave an end open')
   .option('--samples <N>', 'Export at most N steps per metric, evenly spread and including the extremes')
   .option('--with-x', 'Add the columns x and stepMetric, for the x axis that define() declared')
+  .addOption(new Option('--abandoned', 'Export the rows that rewinds and restarts have replaced, by branch')
+    .conflicts(['points', ...COUNTS, 'follow']))
   .option('--out <FILE>', 'Write to FILE atomically; - for stdout')
   .addOption(new Option('--follow', 'Print row, rewind, finding and end events until the run ends')
     .conflicts(['points', ...COUNTS, 'role', 'by', 'steps', 'samples', 'withX', 'out']))
@@ -119,8 +122,8 @@ export const exportCommand = (): Command => command('export')
     const found = findRun(dirOf(flags), run)
     const sink = toOut ? streamSink(process.stdout) : fileSink(resolve(flags.out!))
     const points = flags.points === true
-    const { metric, role, by, withX: x } = flags
-    await exportRun(found.dir, { points, counts, format, metric, role, by, x, ...selection }, sink)
+    const { metric, role, by, withX: x, abandoned } = flags
+    await exportRun(found.dir, { points, counts, format, metric, role, by, x, abandoned, ...selection }, sink)
     const isChosen = flags.json === true || own.getOptionValueSource('format') === 'cli'
     if (!isChosen) warnOfExtension(flags.out ?? '', counts)
   })
@@ -162,10 +165,11 @@ interface Wanted extends StepSelection {
   role?: string
   by?: string
   x?: boolean
+  abandoned?: boolean
 }
 
 async function exportRun(
-  dir: string, { points, counts, format, metric, role, by, x, steps, samples }: Wanted, sink: Sink,
+  dir: string, { points, counts, format, metric, role, ...selection }: Wanted, sink: Sink,
 ): Promise<void> {
   const { openToRead } = await import('../../query/index.ts')
   const { pointTables, rowTables } = await import('../../query/tables/tables.ts')
@@ -173,7 +177,7 @@ async function exportRun(
   const ledger = openToRead(dir)
   try {
     const options = {
-      metric, role, by, x, steps, samples, damaged: (what: string) => say(`damaged: ${what}`),
+      metric, role, ...selection, damaged: (what: string) => say(`damaged: ${what}`),
       read: (entries: number) => line.show(`rankzero: ${count(entries)} batches read`),
       unmatched: (names: readonly string[]) => {
         line.clear()

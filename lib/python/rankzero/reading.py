@@ -157,7 +157,7 @@ class RunReader:
     def rows(
         self, metric: Metrics | None = None, role: str | None = None, by: str | None = None,
         steps: tuple[int | None, int | None] | None = None, samples: int | None = None,
-        x: bool = False,
+        x: bool = False, abandoned: bool = False,
     ) -> Table:
         """Returns one row of statistics over ranks per metric, role and step, sorted by these.
 
@@ -171,11 +171,13 @@ class RunReader:
                 non-finite value, and the first and last step. The rows themselves are unchanged.
             x: Adds the columns `x` and `stepMetric`: the value and the name of the axis that
                 `define(step_metric=...)` declared. For a metric without one, `x` is the step.
+            abandoned: Returns the rows that rewinds and restarts have replaced instead. The column `branch`
+                tells their stretches of training apart. It excludes `by`, `samples` and `x`.
 
         Raises:
             RankzeroError: `USAGE` if `steps` or `samples` is invalid.
         """
-        options = _row_options(metric, role, by, steps, samples, x)
+        options = _row_options(metric, role, by, steps, samples, x, abandoned)
         return ask_table(["--what", "rows", *options, "--", self.dir])
 
     def points(
@@ -338,7 +340,7 @@ class Runs(list[RunReader]):
     def rows(
         self, metric: Metrics | None = None, role: str | None = None, by: str | None = None,
         steps: tuple[int | None, int | None] | None = None, samples: int | None = None,
-        x: bool = False,
+        x: bool = False, abandoned: bool = False,
     ) -> Table:
         """Returns the rows of all these runs in one table, run by run. Its column `run` is the run ID.
 
@@ -351,11 +353,12 @@ class Runs(list[RunReader]):
             steps: `(first, last)`, as in `RunReader.rows`.
             samples: At most this many steps per run, metric and role, chosen as in `RunReader.rows`.
             x: Adds the columns `x` and `stepMetric`, as in `RunReader.rows`.
+            abandoned: Returns the replaced rows instead, as in `RunReader.rows`.
 
         Raises:
             RankzeroError: An argument is invalid, or one of the runs cannot be read.
         """
-        command = ["--what", "run-rows", *_row_options(metric, role, by, steps, samples, x)]
+        command = ["--what", "run-rows", *_row_options(metric, role, by, steps, samples, x, abandoned)]
         runs = ["--of=%s" % run.dir for run in self]
         starts = range(0, len(runs), RUNS_PER_COMMAND)
         return ask_table(*(command + runs[at:at + RUNS_PER_COMMAND] for at in starts))
@@ -426,9 +429,10 @@ def _in_a_cell(values: list[tuple[str, Any]]) -> str:
 
 def _row_options(
     metric: Metrics | None, role: str | None, by: str | None,
-    steps: tuple[int | None, int | None] | None, samples: int | None, x: bool,
+    steps: tuple[int | None, int | None] | None, samples: int | None, x: bool, abandoned: bool,
 ) -> list[str]:
     split = [] if by is None else ["--by=%s" % as_native(by)]
+    split += ["--abandoned"] if abandoned else []
     return [*_options(metric), *_of_role(role), *split, *step_options(steps, samples), *_with_x(x)]
 
 

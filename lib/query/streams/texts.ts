@@ -21,8 +21,13 @@ export interface TextRecord {
   isAutomatic?: true
 }
 
+/** How the record of an unfinished line begins. */
+const OPEN_LINE = Buffer.from('{"open"')
+
 /** The texts of a ledger that grows, in order of admission, each once; those of one rank in order. */
 export class Texts {
+  /** With `withPrinted`: the latest state of each stream's unfinished line, such as a progress bar. */
+  readonly openLines = new Map<string, TextRecord>()
   private readonly said: PayloadReader
   private readonly withPrinted: boolean
   /** Positions that `seekTail` has left for the next `read`, ascending. */
@@ -77,7 +82,8 @@ export class Texts {
       if (speaker === undefined || exhausted.has(entry.instance)) continue
       const texts = outlined(entry.data)?.payloads.filter(({ kind }) => kind === Kind.text) ?? []
       if (texts.length > 0) this.tail.push(entry.pos)
-      for (const { time } of texts) {
+      for (const { time, body } of texts) {
+        if (OPEN_LINE.equals(body.subarray(0, OPEN_LINE.length))) continue
         if (time + speaker.offset < since) exhausted.add(entry.instance)
         else times.push(time + speaker.offset)
       }
@@ -102,9 +108,13 @@ export class Texts {
 
   * take(entry: Entry, decoded?: Batch | null): Generator<TextRecord> {
     for (const { role, rank, time, body } of this.said.take(entry, decoded)) {
-      const { printed, stream, cut, line = this.withPrinted ? printed : undefined } = body
-      if (typeof line !== 'string') continue
+      const { open, printed, stream, cut, line = this.withPrinted ? printed : undefined } = body
       const from = stream === 'stdout' || stream === 'stderr' ? stream : null
+      if (this.withPrinted && typeof open === 'string') {
+        this.openLines.set(`${role} ${rank} ${from}`, { rank, time, stream: from, line: open, role })
+      }
+      if (typeof line !== 'string') continue
+      if (this.openLines.size > 0) this.openLines.delete(`${role} ${rank} ${from}`)
       const automatic = printed === undefined ? null : { isAutomatic: true as const }
       yield { rank, time, stream: from, line: cut === true ? `${line}…` : line, role, ...automatic }
     }

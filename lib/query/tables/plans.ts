@@ -13,6 +13,8 @@ export interface TableOptions extends ReadOptions {
   samples?: number
   /** Adds the columns `x` and `stepMetric`. */
   x?: boolean | undefined
+  /** The rows that rewinds and restarts have replaced, instead of the surviving ones. */
+  abandoned?: boolean | undefined
 }
 
 export interface Planner<Plan> {

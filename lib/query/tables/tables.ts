@@ -7,6 +7,7 @@
  * Invariants: decisions (order of lives, rivals, seals) are read, never made again, so the same comes out
  * whenever it runs. Entries that are appended meanwhile are not seen.
  */
+import { RankzeroError } from '../../base/errors.ts'
 import type { Ledger } from '../../ledger/index.ts'
 import type { Family, Launch, Metric } from '../../state/model.ts'
 import { isTransient } from '../../state/membership/elastic.ts'
@@ -18,6 +19,7 @@ import { Points, Rows, TextRows, type PointPlan, type RowPlan } from '../core-ro
 import { seriesOf } from '../core-series-names.ts'
 import type { Table } from './core-table.ts'
 import { entriesOf, historyOf, type History } from '../history.ts'
+import { abandonedIn } from '../rewind/core-branches.ts'
 import { plansOf, type TableOptions } from './plans.ts'
 import { Texts } from '../streams/texts.ts'
 import { checkXColumns, withX } from './x-column.ts'
@@ -25,6 +27,13 @@ import { checkXColumns, withX } from './x-column.ts'
 /** Merged rows, sorted by metric and step. */
 export function* rowTables(ledger: Ledger, options: TableOptions = {}): Generator<Table> {
   if (options.x === true) checkXColumns(options.by)
+  if (options.abandoned === true && (options.x === true || (options.by ?? options.samples) !== undefined)) {
+    throw new RankzeroError(
+      'USAGE',
+      'abandoned rows cannot be sampled, split or given an x',
+      'omit that option',
+    )
+  }
   const history = historyOf(ledger, options)
   yield* withWantedX(ledger, history, options, rowTablesOf(ledger, history, options))
 }
@@ -40,22 +49,27 @@ function withWantedX(
 }
 
 export function* rowTablesOf(ledger: Ledger, history: History, options: TableOptions): Generator<Table> {
-  const { by } = options
+  const { by, abandoned = false } = options
+  const dimension = abandoned ? 'branch' : by
   if (by !== undefined) checkDimension(history.members.list, by)
   const plans = plansOf<RowPlan & { coordinates?: Int32Array }>(ledger, history, options, {
     shared: (order, metric) => {
+      if (abandoned) {
+        const left = abandonedIn(order, metric.family, history.timeline)
+        return { ...rowPlanOf(history, metric, left.order), coordinates: left.branches }
+      }
       const winners = winnersOf(order, countedIn(order, metric.family, history.timeline))
       if (by === undefined) return rowPlanOf(history, metric, winners)
       const split = splitBy(winners, by, metric.family)
       return { ...rowPlanOf(history, metric, split.order), ...split }
     },
-    own: (shared, metric) => ({ ...shared, order: withMerged(shared.order, metric, history) }),
+    own: (shared, metric) => ({ ...shared, order: withMerged(shared.order, metric, history, abandoned) }),
     describe: (profile, metric, plan) => profile.addRows(metric, history.metrics.viewOf(metric), plan),
   })
   /** Of the rows of the current table. */
   const coordinates: number[] = []
   const table = (): Table =>
-    by === undefined ? rows.table() : withCoordinates(rows.table(), by, coordinates.splice(0))
+    dimension === undefined ? rows.table() : withCoordinates(rows.table(), dimension, coordinates.splice(0))
   let left = entriesOf(history, options)
   let rows = new Rows(left, options.tableRows)
   let given = 0
