@@ -19,6 +19,7 @@ import { command, dirOf, repeated, type Shared } from './define.ts'
 import { announce, linkOf } from './ui-links.ts'
 import { TableViewer } from './ui-viewer.ts'
 import { statusPath } from '../ledger/run-paths.ts'
+import { readEdits } from '../query/edits.ts'
 import { readRun } from '../reader/run-summary.ts'
 import { findRun, listRuns, nameOf, noRuns, runsAmong, type FoundRun } from '../reader/find-run.ts'
 import { fileSink, streamSink } from './io/sink.ts'
@@ -130,14 +131,22 @@ function mediaLimitOf(text: string): number {
   throw new RankzeroError('USAGE', `--media-limit is '${text}'`, `specify 0 to ${SAVED_MEDIA_MB_MAX} (MB)`)
 }
 
-/** Without `opened`, the runs of the saved `view`, or the newest. */
+/** Without `opened`, the runs of the saved `view`, or the newest that are not archived. */
 async function save(
   dir: string, opened: readonly FoundRun[], path: string, mediaMb: number, view?: SavedView,
 ): Promise<void> {
   const found = opened.length > 0 ? opened : listRuns(dir)
   if (found.length === 0) throw noRuns(dir)
   const report = view === undefined ? null : await reportOfView(sourceOf(dir, () => found), view)
-  const all = found.filter((one) => report?.runs.has(nameOf(one)) ?? true)
+  const all = found.filter((one) =>
+    report?.runs.has(nameOf(one)) ?? (opened.length > 0 || readEdits(one.dir)?.archived !== true))
+  if (all.length === 0 && report === null) {
+    throw new RankzeroError(
+      'NO_SUCH_RUN',
+      'all runs are archived, so no report was saved',
+      'name the runs to save',
+    )
+  }
   if (all.length === 0) {
     throw new RankzeroError('NO_SUCH_RUN', 'the view shows no run', 'open it, select runs and save it again')
   }
@@ -171,7 +180,7 @@ function allOf(dir: string, opened: readonly FoundRun[], { only, isKnown }: List
   const found = only === undefined ? listRuns(dir, isKnown) : runsAmong(resolve(dir), only)
   if (opened.length === 0) return found
   const dirs = new Set(found.map((one) => one.dir))
-  return [...found, ...opened.filter((one) => !dirs.has(one.dir))]
+  return [...found, ...opened.filter((one) => !dirs.has(one.dir) && existsSync(one.dir))]
 }
 
 function listed(dir: string, opened: readonly FoundRun[], id: string): FoundRun {

@@ -3,6 +3,7 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { guestPrefix, isBucketDir } from '../base/bucket-dir.ts'
 import { monotonicMs, sleep } from '../base/clock.ts'
+import { ask } from '../base/subprocess.ts'
 import { plural, say } from '../base/terminal.ts'
 import { END_POLL_MS } from '../delivery/limits.ts'
 import { readEndpoint } from '../ledger/run-directory.ts'
@@ -118,8 +119,9 @@ export class Ending {
       for (runs.name(); one.run === null && left() > 0; runs.name()) await sleep(END_POLL_MS)
       const { run: id, meeting } = one
       if (id === null) continue
-      const dir = async (): Promise<string> => runDirOf(options.dir, id, meeting)
-      const status = await awaitEnd(dir, left(), meetings, false, parts.uploads.leftMs)
+      const dir = runDirOf(options.dir, id, meeting)
+      if (await this.#wasDeleted(dir, meeting, left())) continue
+      const status = await awaitEnd(async () => dir, left(), meetings, false, parts.uploads.leftMs)
       // A sweep may end its runs faster than they are stored. After a signal, the time is not ours to extend.
       if (status?.state === 'ended' && signal === null) until = monotonicMs() + this.#patienceMs()
       if (one === later[0] && (unused ?? runs.isWithdrawn)) this.result = resultOf(id, status)
@@ -147,6 +149,15 @@ export class Ending {
           `with: rankzero sync --all --dir ${options.dir}`,
       )
     }
+  }
+
+  /** A trial can be deleted while its job goes on. One that was never stored has its data on this node. */
+  async #wasDeleted(runDir: string, meeting: string, ms: number): Promise<boolean> {
+    const { env, dir } = this.#context.options
+    const isGone = async (): Promise<boolean> => (await ask(['test', '-e', runDir], ms))?.status === 1
+    if (!(await isGone())) return false
+    // Its first records may be stored between the two checks.
+    return (await awaitDelivered({ env, dir, meeting }, new Set(), 0)) === 0 && (await isGone())
   }
 
   /** Whoever stops the tasks of a job soon kills those that remain. The agent and aggregator go on. */

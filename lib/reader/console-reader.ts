@@ -5,7 +5,7 @@
  * says. Invariant: each line is given once, whether a rank logged it, printed it, or both.
  */
 import { closeSync, existsSync, fstatSync, openSync, readdirSync, readSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { StringDecoder } from 'node:string_decoder'
 import { cachePath, hasLedger, readPacked, type Head } from '../ledger/bucket-head.ts'
 import { sourceOfRun } from '../ledger/source.ts'
@@ -14,11 +14,12 @@ import { wallMs } from '../base/clock.ts'
 import { openAsItIs } from '../query/index.ts'
 import { Texts, type TextRecord } from '../query/streams/texts.ts'
 import { DEFAULT_ROLE } from '../record/index.ts'
+import { Lines } from '../record/lines.ts'
 import { roleField } from '../state/membership/roles.ts'
 import { Collapser, parseBlock, type Block } from '../query/streams/core-collapse.ts'
 import {
-  CONSOLE_FOLLOW_HOLD_MS, CONSOLE_FOLLOW_LAG_MS, CONSOLE_ITEM_CHARS, CONSOLE_READ_LINES_MAX,
-  CONSOLE_SORT_CHARS_MAX, CONSOLE_TAIL_RANKS, CONSOLE_TEXT_WINDOW_MS,
+  CONSOLE_FOLLOW_HOLD_MS, CONSOLE_FOLLOW_LAG_MS, CONSOLE_ITEM_CHARS, CONSOLE_OPEN_LINE_BYTES,
+  CONSOLE_READ_LINES_MAX, CONSOLE_SORT_CHARS_MAX, CONSOLE_TAIL_RANKS, CONSOLE_TEXT_WINDOW_MS,
 } from './limits.ts'
 
 export interface Now {
@@ -77,6 +78,19 @@ export class ConsoleReader {
     yield* this.#folded(this.#order.take(isOver ? Infinity : until), isOver, this.#follows ? until : 0)
   }
 
+  /** The unfinished lines as of the last `read`, such as progress bars, by rank. */
+  openLines(): Block[] {
+    return this.#feed.openLines()
+      .sort((a, b) => (a.ranks[0] ?? 0) - (b.ranks[0] ?? 0))
+      .map(({ time, ranks, stream, line, role = DEFAULT_ROLE }) => ({
+        time,
+        ranks,
+        stream,
+        line,
+        ...roleField(role),
+      }))
+  }
+
   /** A line is held from its own time on, so that one reading gives all that are old enough at `until`. */
   * #folded(items: readonly Item[], flush = false, until = 0): Generator<Block> {
     const collapser = this.#collapser
@@ -133,6 +147,12 @@ class Feed {
     this.findConsoles()
     if (hasLedger(this.dir) || this.consoles.size === 0) yield* this.ofLedger()
     for (const file of this.consoles.values()) yield* file.read()
+  }
+
+  openLines(): Block[] {
+    const recorded = [...this.texts.openLines.values()]
+      .filter(({ role, rank }) => !this.consoles.get(role)?.heard.has(rank))
+    return [...recorded.map(asItem), ...[...this.consoles.values()].flatMap((file) => file.openLines())]
   }
 
   /** Returns the time from which no source skips a line. */
@@ -195,6 +215,26 @@ class ConsoleFile {
     this.collapsed = join(dir, COLLAPSED)
     this.role = role
     this.heard = new Set(readdirSync(dir).map((name) => Number(/^rank-(\d+)\.log$/.exec(name)?.[1] ?? NaN)))
+  }
+
+  /** Only the raw files have them. */
+  openLines(): Block[] {
+    return [...this.heard].filter(Number.isInteger).flatMap((rank) => {
+      const fd = openSync(join(dirname(this.collapsed), `rank-${rank}.log`), 'r')
+      try {
+        const [{ size, mtimeMs }, tail, lines] = [
+          fstatSync(fd),
+          Buffer.alloc(CONSOLE_OPEN_LINE_BYTES),
+          new Lines(),
+        ]
+        const length = readSync(fd, tail, 0, tail.length, Math.max(0, size - tail.length))
+        lines.push(tail.toString('utf8', 0, length), 0)
+        const line = lines.open()?.text
+        return line === undefined ? [] : { time: mtimeMs, ranks: [rank], stream: null, line, role: this.role }
+      } finally {
+        closeSync(fd)
+      }
+    })
   }
 
   /** Skips to the last `2 * count` lines. Returns the time of the middle one; -Infinity if it skips none. */

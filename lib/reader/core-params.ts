@@ -6,8 +6,19 @@ type Configured = Pick<ListedRun, 'params'>
 /** A hyperparameter by its dotted name, or undefined if the run lacks it. */
 export const paramOf = ({ params }: Configured, name: string): unknown => flattened(params).get(name)
 
+const EXPONENT = /^-?\d(\.\d+)?e[-+]\d{1,2}$/i
+
+/**
+ * The number that a text stands for, as YAML's `3e-4` and values from the environment do; else the value.
+ * Text such as `3.10` or `007` may be a version or an ID, and stays text.
+ */
+export function normalized(value: unknown): unknown {
+  const isNumber = typeof value === 'string' && (String(Number(value)) === value || EXPONENT.test(value))
+  return isNumber && Number.isFinite(Number(value)) ? Number(value) : value
+}
+
 /** Equal for equal values of a hyperparameter. */
-export const identityOf = (value: unknown): string => JSON.stringify(value) ?? ''
+export const identityOf = (value: unknown): string => JSON.stringify(normalized(value)) ?? ''
 
 /** Matches `seed`, `data.seed`, `randomSeed` and `random_state`, but not `seed_fraction`. */
 export const isSeed = (name: string): boolean =>

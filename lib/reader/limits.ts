@@ -57,3 +57,5 @@ export const MISSING_NAMED_MAX = 5
 
 /** `RunReader.table()` holds every cell as a string, which takes up to 20 times the size of the file. */
 export const TABLE_READ_BYTES_MAX = 128 * 1024 * 1024
+/** The bytes at the end of a rank's console file in which its unfinished line is looked for. */
+export const CONSOLE_OPEN_LINE_BYTES = 8192

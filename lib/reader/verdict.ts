@@ -4,7 +4,7 @@ import { count, duration, plural } from '../base/terminal.ts'
 import type { Finding } from '../record/diagnosis.ts'
 import { failureSummary, signalText } from '../record/failure-text.ts'
 import { findingSummary } from '../record/finding-text.ts'
-import { byUrgency, isRestarted } from '../record/findings.ts'
+import { byUrgency, lastFailures, sequelOf } from '../record/findings.ts'
 import { ranksOfAllRoles } from '../record/role-names.ts'
 import type { RunOutline, Verdict } from './core-outline.ts'
 import { healthLines, withoutFindings } from './health-lines.ts'
@@ -37,7 +37,7 @@ export function verdictOf(status: ShownStatus, now: number): Verdict {
   const hung = open.find(({ kind }) => kind === 'hang')
   if (hung !== undefined && !(state in OVER)) return verdictOfFinding(hung)
   const failures = failed.filter(({ recovered, tolerated }) => !recovered && tolerated !== true)
-  const failure = failures.find((one) => state in OVER || !isRestarted(one, status))
+  const [failure] = lastFailures(status)
   const unknown = open.findLast(({ kind, ranks }) => kind === 'crash' && ranks.length === 0)
   if (failure !== undefined && unknown !== undefined) return verdictOfFinding(unknown)
   if (failure !== undefined)
@@ -82,10 +82,10 @@ export function verdictOf(status: ShownStatus, now: number): Verdict {
 }
 
 /** The most urgent first. A crash is judged by its failure, and an alert says nothing about health. */
-function openFindings({ findings, status }: ShownStatus): Finding[] {
-  const ignored = status === 'finished' ? ['crash', 'alert', 'hang'] : ['crash', 'alert']
-  return byUrgency(findings).filter(
-    ({ kind, resolvedAt }) => resolvedAt === undefined && !ignored.includes(kind),
+function openFindings(status: ShownStatus): Finding[] {
+  const ignored = status.status === 'finished' ? ['crash', 'alert', 'hang'] : ['crash', 'alert']
+  return byUrgency(status.findings).filter(
+    (one) => one.resolvedAt === undefined && !ignored.includes(one.kind) && sequelOf(one, status) === '',
   )
 }
 

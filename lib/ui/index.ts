@@ -46,7 +46,6 @@ export async function serve(options: ServeOptions): Promise<Served> {
   const server = createServer((request, response) => void answers.answer(request, response))
   const port = await listen(server, options.host, options.port)
   const basePath = basePathOf(options.basePath ?? '', port)
-  answers.port = port
   answers.basePath = basePath
   return {
     port, basePath, tokens, stateProblem: user.problem,

@@ -32,12 +32,16 @@ export const [UI_RUNS_OPEN_MAX, UI_RUN_UNSEEN_MS] = [128, 30_000] as const
 export const UI_LINES_MAX = 2_000_000
 /** Lines that Logs reads from the end: at first, and after each request for earlier ones. Then all. */
 export const UI_TAIL_LINES: readonly number[] = [5000, 50_000, 500_000]
+/** Progress bars below the log. */
+export const PROGRESS_BARS_SHOWN = 4
 /** Steps of a histogram, and of a confusion matrix, that the page shows: of more, some are left out … */
 export const COUNTS_STEPS_MAX = { histogram: 128, confusion: 32 } as const
 /** … and more are where many ranks log many of them: of a run, the server keeps so many bytes of records. */
 export const COUNTS_KEPT_BYTES_MAX = 100_000_000
 /** Steps of each that stay in any case. */
 export const COUNTS_STEPS_MIN = 8
+/** Zoomed ranges of one run whose histograms and matrices the server keeps. */
+export const COUNTS_ZOOMS_KEPT = 3
 /** Bins of a histogram on the page: twice as many would be lines of one pixel. */
 export const BINS_SHOWN_MAX = 64
 /** Classes of a confusion matrix that fit on a screen: of more, those that are confused most. */
@@ -62,6 +66,8 @@ export const [HEATMAP_METRICS_MAX, HEATMAP_COLUMNS_MAX] = [5000, 128] as const
 export const SMOOTHING_INTERVALS = 500
 /** Importance needs two levels of two runs. More bins of a number would fit noise rather than its effect. */
 export const [IMPORTANCE_RUNS_MIN, IMPORTANCE_BINS_MAX] = [4, 8] as const
+/** A binned hyperparameter is said to have no effect only from four bins of four runs on. */
+export const IMPORTANCE_NO_EFFECT_RUNS_MIN = 16
 /** Hyperparameters in parallel coordinates. More axes leave no room for labels in a window of 1000 px. */
 export const SWEEP_AXES_MAX = 8
 /** A map of more points is computed from a sample of this size (about 1 s), in this many columns at most. */
@@ -80,6 +86,10 @@ export const TABLE_COLUMNS_AT_FIRST = 12
 export const TABLE_COLUMNS_FEW = 4
 /** Entries per section of the column picker and the differences view. Runs can have thousands of metrics. */
 export const TABLE_NAMES_SHOWN = 100
+/** The newest runs of a table of versions that are asked for the goals of their metrics. */
+export const VERSION_GOAL_RUNS = 4
+/** Bytes of a version's file that are requested from a bucket at a time. */
+export const DOWNLOAD_PIECE_BYTES = 8 * 2 ** 20
 /** Versions whose list of files the server keeps. */
 export const FILE_LISTS_KEPT_MAX = 3
 /** A lineage graph goes so many steps in each direction, with so many nodes at each step. */

@@ -152,6 +152,9 @@ export interface SeriesAsked {
   rank: number | null
 }
 
+/** `GET api/abandoned?run=…`: one series for each metric and abandoned branch of one run. */
+export type AbandonedAsked = Pick<SeriesAsked, 'metrics' | 'from' | 'to' | 'most'>
+
 /** A line that ranks said; equal ones of several ranks are one. */
 export interface Line {
   /** ms since the epoch, when the first of them said it. */
@@ -213,6 +216,8 @@ export interface LinesAnswer {
   isCut: boolean
   /** A larger `tail` has earlier lines. */
   hasEarlier?: boolean
+  /** The latest state of the progress bars that have not ended their line. */
+  progress?: Line[]
 }
 
 /** `GET api/counts?run=…`: a histogram, or a confusion matrix, over steps. */
@@ -221,6 +226,9 @@ export interface CountsAsked {
   name: string
   /** Only what has changed since an earlier answer was made; 0: all. */
   since: number
+  /** The steps in view. Default: all. */
+  from?: number
+  to?: number
 }
 
 /** … and its answer. */

@@ -220,6 +220,11 @@ it('serves the cached dashboard while the bucket is stalled', async (context) =>
   const ask = async (path: string) => (await fetch(address + path)).json()
   await expect.poll(() => ask('/api/runs')).toMatchObject({ runs: [{ status: 'finished' }] })
   await expect.poll(async () => JSON.stringify(await ask('/api/artifacts'))).toContain('model')
+  const { listed } = (await ask('/api/artifacts?show=version&of=model:1')) as {
+    listed: { rows: { path: string }[] }
+  }
+  const file = await fetch(`${address}/api/artifact-file?version=model:1&path=${listed.rows[0]!.path}`)
+  expect([file.status, await file.text()]).toEqual([200, 'a'])
   let release = () => {}
   const stall = new Promise<void>((resolve) => (release = resolve))
   laptop.proxy.before = () => stall

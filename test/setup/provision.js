@@ -32,7 +32,7 @@ const SYSTEM = {
   'chromium': 'chromium', 'ip': 'iproute2', 'iptables': 'iptables', 'nsenter': 'util-linux', 'ps': 'procps',
   'gcc': 'gcc', 'g++': 'g++', 'make': 'make', 'readelf': 'binutils', 'python3': 'python3',
   'cmake': 'cmake', 'rsync': 'rsync', 'rclone': 'rclone', '/usr/bin/ipython3': 'ipython3', 'nginx': 'nginx',
-  'fusermount3': 'fuse3', 'strace': 'strace',
+  'fusermount3': 'fuse3', 'strace': 'strace', 'firefox-esr': 'firefox-esr',
 }
 
 function onPath(command) {

@@ -87,5 +87,5 @@ test.each([
   })
   const plot = { posToVal: Number, valToPos: Number, over: { clientHeight: 200 } }
   const lines = [lineOf('short', [0, 10], 0), lineOf('long', [0, 100], 150)]
-  expect(pointerNear({ plot, scene: { lines } }, left, 0)?.line).toBe(key)
+  expect(pointerNear({ plot, scene: { lines, abandoned: [] } }, left, 0)?.line).toBe(key)
 })

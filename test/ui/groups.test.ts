@@ -92,10 +92,12 @@ describe('groupRuns', () => {
   })
 
   it('keeps missing values, null, numbers and text apart', () => {
-    const odd = [{}, { constructor: null }, { constructor: 1 }, { constructor: '1' }].map((one) => runOf(one))
+    const odd = [{}, { constructor: null }, { constructor: 1 }, { constructor: '01' }].map((one) =>
+      runOf(one),
+    )
     expect(groupRuns(odd, 'param:constructor').map(({ label }) => label)).toEqual([
       'constructor=1',
-      'constructor=1',
+      'constructor=01',
       'constructor=null',
       'constructor not set',
     ])

@@ -138,7 +138,9 @@ it.each([
   ['logarithmic', [1, 10 ** 0.13, 1e10], true],
 ])('halves a weight over 1.3 percent of a %s axis at 0.9', (_, [from, x, to], isLogX) => {
   const smoothing = { factor: 0.9, range: [from!, to!], isLogX } as const
-  expect(smoothed(Float64Array.of(from!, x!), Float64Array.of(3, 0), smoothing)[1]).toBeCloseTo(1, 1)
+  // The second point has the weight 1, halved; and the third half of 4.
+  const ys = smoothed(Float64Array.of(from!, from!, x!), Float64Array.of(5, 5, 0), smoothing)
+  expect(ys[2]).toBeCloseTo(1, 1)
 })
 
 it('leaves a gap at values that are not finite, and continues as if they were absent', () => {

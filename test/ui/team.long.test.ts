@@ -117,7 +117,7 @@ it('the user chooses the drawn runs, groups, labels and axes', async () => {
   await page.getByLabel('Group by').selectOption({ label: 'All but the seed' })
   const names = ['_name_or_path', 'learning_rate', 'per_device_train_batch_size']
   await expectTexts(page, '.group-by option:checked').toEqual([...names, 'None'])
-  expect(page.url()).toContain('_name_or_path')
+  expect(page.url()).toContain('group=all-but-seed')
   await expectTexts(page, firstEntry).toEqual(['…1.5B…, 1e-5, 16'])
   await check('Label by', 'hidden_size')
   await expectTexts(page, firstEntry).toEqual(['hidden_size=768 (1)'])

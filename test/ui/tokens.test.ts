@@ -32,15 +32,11 @@ it('keeps tokens in private files, and replaces those that are exposed or damage
   expect([second.write === first.write, second.read.length]).toEqual([false, 43])
 })
 
-it('keeps the read and the write token in cookies of their own, for each port', () => {
-  const set = [
-    cookieFor('w', 'write', 80, false),
-    cookieFor('r', 'read', 80, false),
-    cookieFor('x', 'write', 8080, true),
-  ]
+it('keeps each token in a cookie of its own', () => {
+  const set = [cookieFor('w', false), cookieFor('r', false), cookieFor('x', true)]
   const pairs = set.map((header) => header.split(';')[0]!)
   expect(new Set(pairs.map((pair) => pair.split('=')[0])).size).toBe(3)
-  expect(cookieTokens({ cookie: pairs.join('; ') }, 80)).toEqual(['w', 'r'])
+  expect(cookieTokens({ cookie: ['other=1', ...pairs].join('; ') })).toEqual(['w', 'r', 'x'])
   expect(set[0]).toContain('HttpOnly; SameSite=Strict')
 })
 

@@ -186,10 +186,17 @@ export const streamSink = (stream: Writable): Sink => new StreamSink(stream)
 export function fileSink(path: string): Sink {
   const there = guard(path, () => statSync(path, { throwIfNoEntry: false }))
   if (there !== undefined) {
+    if (there.isDirectory()) {
+      throw new RankzeroError(
+        'USAGE',
+        `cannot write ${path}: it is a directory`,
+        'specify the name of a file',
+      )
+    }
     // /dev/stdout, /dev/fd/1, and a file that is our output already.
     if (isOpenAs(there, 1)) return new StreamSink(process.stdout)
     if (isOpenAs(there, 2) && path.startsWith('/dev/')) return new StreamSink(process.stderr)
-    if (!there.isFile() && !there.isDirectory()) return new ThroughSink(path)
+    if (!there.isFile()) return new ThroughSink(path)
   }
   const real = followed(path)
   const besideIt = there === undefined || mayWrite(dirname(real)) || !mayWrite(real)

@@ -15,13 +15,21 @@ import { lookAt, type ShownStatus } from '../../reader/live-status.ts'
 import { Viewer } from '../../reader/status-watcher.ts'
 import { secretsOf } from '../../record/secret-names.ts'
 import { withoutSecrets } from '../../record/secrets.ts'
-import type { EditedRun, RunChange } from '../../ui/model/core-manage.ts'
+import { STALE_EDIT, type EditedRun, type RunChange } from '../../ui/model/core-manage.ts'
 import { EDITED_TAGS_MAX, RUN_NAME_CHARS_MAX, RUN_NOTES_CHARS_MAX, RUN_TAG_CHARS_MAX } from '../limits.ts'
 import { mustBeWritable } from './target.ts'
 
-/** @throws RankzeroError USAGE for an invalid value; OUTPUT, DAMAGED or LOCK_HELD if it cannot be stored. */
-export async function editRun(found: FoundRun, change: RunChange): Promise<EditedRun> {
-  const valid = validated(change)
+/**
+ * @param onSecret Is told, before anything is stored, that a text would be stored with `***` in it.
+ * @throws RankzeroError USAGE for an invalid value; COLLISION for a stale edit; OUTPUT, DAMAGED or LOCK_HELD
+ * if it cannot be stored.
+ */
+export async function editRun(
+  found: FoundRun,
+  change: RunChange,
+  onSecret: (excerpt: string) => void = () => {},
+): Promise<EditedRun> {
+  const valid = validated(change, onSecret)
   mustBeWritable(found, found.dir)
   const logged = await new Viewer(found).picture()
   const lock = await lockEdits(found.dir)
@@ -44,17 +52,28 @@ export function editableOf({ run, dir }: FoundRun, status: ShownStatus): EditedR
   return { run, dir, name: name === run ? '' : name, group, tags, notes, archived }
 }
 
-function validated({ name, group, notes, addTags = [], removeTags = [], archived }: RunChange): RunChange {
-  const redacted = (text: string): string => withoutSecrets(text, secretsOf(process.env))
+function validated(change: RunChange, onSecret: (excerpt: string) => void): RunChange {
+  const { name, group, notes, addTags = [] } = change
+  const redacted = (text: string): string => {
+    const safe = withoutSecrets(text, secretsOf(process.env))
+    if (safe !== text) onSecret(safe.split(/\s+/).find((word) => !text.includes(word)) ?? '***')
+    return safe
+  }
+  if (name?.trim() === 'latest') {
+    throw new RankzeroError(
+      'USAGE',
+      '"latest" always means the newest run, so nothing was changed',
+      'use another name',
+    )
+  }
   const tags = addTags.map((tag) => redacted(oneLine('a tag', tag, RUN_TAG_CHARS_MAX)))
   if (tags.includes('')) throw new RankzeroError('USAGE', 'a tag is empty', 'specify at least one character')
   return {
+    ...change,
     name: name && oneLine('the name', name, RUN_NAME_CHARS_MAX),
     group: group && oneLine('the group', group, RUN_NAME_CHARS_MAX),
     notes: notes && redacted(bounded('the note', notes, RUN_NOTES_CHARS_MAX)),
     addTags: tags,
-    removeTags,
-    archived,
   }
 }
 
@@ -91,6 +110,15 @@ function storedEdits(dir: string): RunEdits {
 
 function changed(edits: RunEdits, change: RunChange, loggedTags: readonly string[]): RunEdits {
   const { name = edits.name, group = edits.group, notes = edits.notes, archived = edits.archived } = change
+  const field = change.notes === undefined ? 'name' : 'notes'
+  // Without a stored edit, the user has seen the logged text, which stays in the ledger.
+  if (change.replaces !== undefined && ![undefined, change.replaces, change[field]].includes(edits[field])) {
+    throw new RankzeroError(
+      'COLLISION',
+      `${STALE_EDIT}, so nothing was changed`,
+      'merge both texts, and save again',
+    )
+  }
   const [add, remove] = [new Set(change.addTags), new Set(change.removeTags)]
   const addedTags = [...new Set([...(edits.addedTags ?? []).filter((tag) => !remove.has(tag)), ...add])]
   const hidden = new Set([...(edits.removedTags ?? []), ...loggedTags.filter((tag) => remove.has(tag))])

@@ -27,9 +27,18 @@ const LOCAL_ONLY = 'This works on live runs too. Trackers do not see the change.
 
 const newRemover = (): Remover => new Remover(lockDirsOf(findSetting('lockDir', commandSources())))
 
+/** A dialog keeps the text, so its author can reword it. */
+function refuseSecret(excerpt: string): never {
+  const why = `the text seems to contain a secret at "${excerpt}", so nothing was changed`
+  throw new RankzeroError('USAGE', why, 'remove it, or reword that part')
+}
+
+const warnOfSecret = (excerpt: string): void =>
+  say(printable(`the text seems to contain a secret, so that part is stored as "${excerpt}"`))
+
 /** The same operations for the dashboard. `find` resolves the ID of a listed run. */
 export const managerOf = (find: (id: string) => FoundRun): RunManager => ({
-  edit: (id, change) => editRun(find(id), change),
+  edit: (id, change) => editRun(find(id), change, refuseSecret),
   checkRemoval: (id) => newRemover().check(find(id)),
   remove: (id) => newRemover().remove(find(id)),
 })
@@ -57,7 +66,7 @@ async function edit(
   describe: (edited: EditedRun) => string,
 ): Promise<void> {
   for (const found of targetsOf(words, flags)) {
-    const edited = await editRun(found, change)
+    const edited = await editRun(found, change, warnOfSecret)
     report(flags, edited, `run ${edited.run} ${describe(edited)}`)
   }
 }

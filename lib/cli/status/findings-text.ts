@@ -3,7 +3,7 @@ import { printable } from '../../base/printable.ts'
 import { plural } from '../../base/terminal.ts'
 import type { Finding } from '../../record/diagnosis.ts'
 import { findingDetails, findingLine } from '../../record/finding-text.ts'
-import { byUrgency } from '../../record/findings.ts'
+import { byUrgency, sequelOf } from '../../record/findings.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { duration, style } from '../io/output.ts'
 
@@ -15,24 +15,32 @@ const [FINDINGS_MAX, DETAILS_MAX, DETAIL_LINES_MAX] = [8, 3, 16]
  * @param withDetails Adds the stacks or the traceback of the most urgent finding that has any.
  */
 export function findingFields(
-  { findings = [], alertsDropped = 0 }: Pick<RunStatus, 'findings' | 'alertsDropped'>,
+  status: RunStatus,
   now: number,
   withDetails: boolean,
 ): [name: string, text: string][] {
+  const { findings = [], alertsDropped = 0 } = status
   const listed = byUrgency(findings).slice(0, FINDINGS_MAX)
-  const detailed = withDetails ? listed.find((finding) => findingDetails(finding).length > 0) : undefined
-  const lines = listed.flatMap((one) => [headline(one, now), ...(one === detailed ? detailLines(one) : [])])
+  // The traceback of an earlier attempt would be taken for the cause of the last one's end.
+  const isDetailed = (one: Finding): boolean =>
+    findingDetails(one).length > 0 && (status.status === 'finished' || sequelOf(one, status) === '')
+  const detailed = withDetails ? listed.find(isDetailed) : undefined
+  const lines = listed.flatMap((one) => [
+    headline(one, now, sequelOf(one, status)),
+    ...(one === detailed ? detailLines(one) : []),
+  ])
   const more = findings.length - listed.length
   if (more > 0) lines.push(`… ${plural(more, 'more finding')} (see --json)`)
   if (alertsDropped > 0) lines.push(`${plural(alertsDropped, 'alert')} dropped as repeated or too many`)
   return lines.map((line, at) => [at === 0 ? 'findings' : '', line])
 }
 
-function headline(finding: Finding, now: number): string {
+function headline(finding: Finding, now: number, sequel: string): string {
   const { level, at, resolvedAt } = finding
   const line = printable(findingLine(finding))
-  const resolved = resolvedAt === undefined ? '' : `, resolved after ${duration(resolvedAt - at)}`
-  const isPlain = resolvedAt !== undefined || level === 'info'
+  const resolved =
+    resolvedAt === undefined ? sequel && `, ${sequel}` : `, resolved after ${duration(resolvedAt - at)}`
+  const isPlain = resolved !== '' || level === 'info'
   const when = style('dim', `[${duration(Math.max(0, now - at))} ago${resolved}]`)
   return `${isPlain ? line : style(level === 'error' ? 'red' : 'yellow', line)} ${when}`
 }

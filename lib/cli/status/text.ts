@@ -1,4 +1,5 @@
 import { brief, count, plural } from '../../base/terminal.ts'
+import { lastFailures } from '../../record/findings.ts'
 import { failureLine, signalText } from '../../record/failure-text.ts'
 import { overwrittenText, replacementText } from '../../record/replacements.ts'
 import { rowWarningText, unmatchedText } from '../../record/row-warnings.ts'
@@ -127,7 +128,7 @@ function troubleFields(status: ShownStatus): Field[] {
   return [
     ...requestedStop === undefined ? [] : [['stopped', stopText(requestedStop)] satisfies Field],
     ...stopped === undefined ? [] : [['stopped', signalText(stopped)] satisfies Field],
-    ...failureFields(status.failed), ...crashStepNote(status), ...omittedFields(status),
+    ...failureFields(status), ...crashStepNote(status), ...omittedFields(status),
     ...healthFields(status),
     ...status.incomplete === undefined ? [] : [['copy', style('red', status.incomplete)] satisfies Field],
     ...status.missingAssets === undefined ? [] : [['files', status.missingAssets] satisfies Field],
@@ -158,10 +159,12 @@ function unmatchedFields({ books, unmatchedCounts = 0, bucket, run, dir }: Shown
 }
 
 /** A pool can lose thousands of workers, so tolerated failures are cut short. */
-function failureFields(failed: readonly Failure[]): Field[] {
+function failureFields(status: ShownStatus): Field[] {
+  const [{ failed }, last] = [status, new Set(lastFailures(status))]
   const hidden = new Set(failed.filter(({ tolerated }) => tolerated).slice(LISTED_MAX))
   const fields = failed.filter((one) => !hidden.has(one)).map((one): Field => {
-    const note = one.recovered ? ' (recovered)' : one.tolerated ? ' (does not affect the status)' : ''
+    const note = one.recovered ? ' (recovered)' : one.tolerated ? ' (does not affect the status)'
+      : last.has(one) ? '' : ' (an earlier attempt)'
     return ['failed', `${style(one.tolerated ? 'yellow' : 'red', failureLine(one))}${note}`]
   })
   return hidden.size === 0 ? fields : [...fields, ['', `… ${count(hidden.size)} more failures (see --json)`]]

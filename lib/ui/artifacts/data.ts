@@ -6,21 +6,24 @@ import { resolveReference, scopeOf } from '../../artifact/core-projects.ts'
 import { filesIn } from '../../artifact/oci/manifests.ts'
 import { messageOf } from '../../base/errors.ts'
 import { sourceOf } from '../../ledger/source.ts'
-import { ARTIFACT_ROWS_SHOWN, FILE_LISTS_KEPT_MAX, UI_READ_MS, VERSION_METRICS_SHOWN } from '../limits.ts'
-import { inSight } from '../model/core-list.ts'
+import type { RunStatus } from '../../record/run-status.ts'
+import { ARTIFACT_ROWS_SHOWN, FILE_LISTS_KEPT_MAX, UI_READ_MS, VERSION_GOAL_RUNS } from '../limits.ts'
+import type { Goal } from '../model/core-best.ts'
 import { refreshed } from '../server/refreshed.ts'
 import type { RunSource } from '../server/run-index.ts'
 import type { Catalog, Entry } from './core-catalog.ts'
 import { Lineages } from './core-graph.ts'
-import { FIRST_PAGE, paged, type Paging } from './core-paging.ts'
+import { filtered, FIRST_PAGE, paged, pageOf, type Paging } from './core-paging.ts'
 import { GROUPINGS } from './core-usage.ts'
+import { bestVersions, columnsOf, sortVersions, type Figures } from './core-versions.ts'
+import { piecesOf } from './download.ts'
 import { Pace } from './pace.ts'
 import { RegistryReader } from './registry-reader.ts'
 import { RunFiles, type RunFacts } from './run-files.ts'
 import { StorageCount, type Store } from './storage-count.ts'
 import type {
   ArtifactAnswers, ArtifactsAsked, Change, FileRow, Overview, Paged, Problem, StorageReport, VersionDetails,
-  VersionRow,
+  VersionColumn, VersionRow, Versions,
 } from './types.ts'
 
 export class ArtifactData {
@@ -32,6 +35,7 @@ export class ArtifactData {
   /** The files of the versions that were opened last, by digest: an open page asks again and again. */
   readonly #opened = new Map<string, FileRow[]>()
   #indexed: { catalog: Catalog; runs: RunFacts[]; lineages: Lineages } | null = null
+  #table: { catalog: Catalog; key: string; columns: VersionColumn[]; figures: Figures } | null = null
 
   constructor(source: RunSource) {
     this.#source = source
@@ -61,6 +65,25 @@ export class ArtifactData {
     } catch (error) {
       return { problem: messageOf(error) }
     }
+  }
+
+  /** One file of a version. Only what the version lists can be read, so no path comes from the request. */
+  async file(
+    reference: string,
+    path: string,
+  ): Promise<{ size: number; pieces: AsyncGenerator<Uint8Array> } | Problem> {
+    const { parent, registry } = this.#store
+    const entry = resolveReference(reference, (await registry.catalog()).lookup)
+    if (entry === null || entry.isRemoved) return { problem: `version ${reference} not found` }
+    const {
+      sha256 = null,
+      size = null,
+      uri,
+    } = this.#filesOf(entry.digest).find((one) => one.path === path) ?? {}
+    if (sha256 === null || size === null || uri !== undefined)
+      return { problem: `${entry.id} stores no such file` }
+    const pieces = piecesOf(parent, { sha256, size })
+    return pieces === null ? { problem: 'the file is not in the store of this machine' } : { size, pieces }
   }
 
   close(): void {
@@ -99,7 +122,7 @@ export class ArtifactData {
     const entries = catalog.versions.filter(isOwn)
     if (entries.length === 0) return { problem: `Artifact ${asked.of} was not found.` }
     const changes = catalog.history.filter(({ subject }) => isOwn(catalog.entries.get(subject)))
-    return { versions: await this.#rows(entries, asked), history: historyOf(changes, asked) }
+    return { versions: await this.#rows(catalog, entries, asked), history: historyOf(changes, asked) }
   }
 
   async #version(
@@ -129,12 +152,17 @@ export class ArtifactData {
 
   #files(digest: string, asked: Paging): Paged<FileRow> | Problem {
     try {
-      if (!this.#opened.has(digest)) this.#opened.set(digest, filesIn(this.#store.parent, digest))
-      for (const old of [...this.#opened.keys()].slice(0, -FILE_LISTS_KEPT_MAX)) this.#opened.delete(old)
-      return paged(this.#opened.get(digest)!, asked, ({ path }) => path)
+      return paged(this.#filesOf(digest), asked, ({ path }) => path)
     } catch (error) {
       return { problem: messageOf(error) }
     }
+  }
+
+  #filesOf(digest: string): FileRow[] {
+    const files = this.#opened.get(digest) ?? filesIn(this.#store.parent, digest)
+    this.#opened.set(digest, files)
+    for (const old of [...this.#opened.keys()].slice(0, -FILE_LISTS_KEPT_MAX)) this.#opened.delete(old)
+    return files
   }
 
   async #run(catalog: Catalog, asked: ArtifactsAsked): Promise<ArtifactAnswers['run'] | Problem> {
@@ -146,22 +174,46 @@ export class ArtifactData {
     const [facts] = await this.#store.runs.factsOf([dir])
     const { run = asked.of, used = [] } = facts ?? {}
     const made = catalog.versions.filter(({ loggedBy }) => loggedBy.some((one) => one.run === run))
-    return { made: await this.#rows(made, asked), read: used.map((id) => ({ id, kind: catalog.kindOf(id) })) }
+    return {
+      made: await this.#rows(catalog, made, asked),
+      read: used.map((id) => ({ id, kind: catalog.kindOf(id) })),
+    }
   }
 
-  async #rows(entries: readonly Entry[], asked: Paging): Promise<Paged<VersionRow>> {
-    const found = paged(entries, asked, ({ id, project, run, step, aliases, tags, missing }) => [
+  async #rows(catalog: Catalog, entries: readonly Entry[], asked: ArtifactsAsked): Promise<Versions> {
+    const found = filtered(entries, asked.filter, ({ id, project, run, step, aliases, tags, missing }) => [
       id, project, run, `step=${step}`, missing && 'incomplete', ...aliases,
       ...Object.entries(tags).map((tag) => tag.join('=')),
     ].join(' '))
-    const values = await this.#store.registry.valuesOf(found.rows)
-    const names = new Set(values.flatMap(({ metrics }) => Object.keys(metrics)))
-    const shown = inSight(names).slice(0, VERSION_METRICS_SHOWN)
-    const rows = found.rows.map((entry, i) => ({
+    const key = JSON.stringify([asked.show, asked.of, asked.filter])
+    // An open page asks every 2 s, and reading the metrics of thousands of versions takes a while.
+    if (this.#table?.catalog !== catalog || this.#table.key !== key) {
+      const newest = await this.#store.registry.valuesOf(pageOf(found, FIRST_PAGE).rows)
+      const names = new Set(newest.flatMap(({ metrics }) => Object.keys(metrics)))
+      const columns = columnsOf(names, await this.#goalsOf(found))
+      const figures = await this.#store.registry.figuresOf(found, columns.map(({ name }) => name))
+      this.#table = { catalog, key, columns, figures }
+    }
+    const { columns, figures } = this.#table
+    const best = bestVersions(found, columns, figures)
+    const page = pageOf(sortVersions(found, asked.sort ?? '', figures), asked)
+    const rows = page.rows.map((entry) => ({
       ...rowOf(entry),
-      metrics: Object.fromEntries(Object.entries(values[i]!.metrics).filter(([key]) => shown.includes(key))),
+      metrics: Object.fromEntries(figures.get(entry.id) ?? []),
+      bestIn: best.get(entry.id) ?? [],
     }))
-    return { ...found, rows }
+    return { ...page, rows, columns }
+  }
+
+  /** As the runs of the newest versions have declared them. A run may have been deleted since. */
+  async #goalsOf(entries: readonly Entry[]): Promise<Map<string, Goal>> {
+    const only = [...new Set(entries.map(({ run }) => run))].slice(0, VERSION_GOAL_RUNS)
+    const runs = this.#source.list({ only }).filter(({ id }) => only.includes(id))
+    const statuses = await Promise.allSettled(runs.map(({ id }) => this.#source.status(id, false)))
+    const metrics = statuses.flatMap((one) =>
+      one.status === 'fulfilled' ? (one.value as RunStatus).metrics : [],
+    )
+    return new Map(metrics.flatMap(({ metric, goal }) => (goal === undefined ? [] : [[metric, goal]])))
   }
 
   #runs(): Promise<RunFacts[]> {

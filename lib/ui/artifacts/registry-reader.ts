@@ -17,6 +17,7 @@ import { REGISTRY_BUSY_MS } from '../../artifact/limits.ts'
 import { UI_SLICE_MS } from '../limits.ts'
 import { rankText } from '../../state/metadata/params.ts'
 import { Catalog, type Entry } from './core-catalog.ts'
+import type { Figures } from './core-versions.ts'
 
 /** Some file systems keep times in whole seconds, so a file this young (ms) can change and keep its time. */
 const SETTLED_MS = 2000
@@ -69,6 +70,20 @@ export class RegistryReader {
       metrics: jsonOf(row, 'metrics'), metricsVerified: row['verified'] === 1,
       metadata: jsonOf(row, 'metadata'),
     }))
+  }
+
+  /** These metrics of any number of versions. */
+  async figuresOf(entries: readonly Entry[], names: readonly string[]): Promise<Figures> {
+    const rows = await this.#query((db) => {
+      const select = db.prepare(`SELECT one.key, one.value
+        FROM versions, json_each(versions.metrics) AS one
+        WHERE name = ? AND version = ? AND one.key IN (SELECT value FROM json_each(?))`)
+      return entries.map(
+        ({ id, name, version }) => [id, select.all(name, version, JSON.stringify(names))] as const,
+      )
+    })
+    return new Map(rows.map(([id, own]) =>
+      [id, new Map(own.map(({ key, value }) => [String(key), Number(value ?? NaN)]))]))
   }
 
   /** Contents that wait for the second step of gc, and what they belonged to. */

@@ -10,13 +10,15 @@ export interface ArtifactsAsked<Show extends keyof ArtifactAnswers = keyof Artif
   filter: string
   /** Of the main table, counted from 0. */
   page: number
+  /** Of a table of versions; see `sortVersions`. Default: the newest first. */
+  sort?: string
 }
 
 export interface ArtifactAnswers {
   overview: Overview
-  name: { versions: Paged<VersionRow>; history: Paged<Change> }
+  name: { versions: Versions; history: Paged<Change> }
   version: VersionDetails
-  run: { made: Paged<VersionRow>; read: Input[] }
+  run: { made: Versions; read: Input[] }
 }
 
 /** A sentence in place of an answer: there is no such thing, or it cannot be read. */
@@ -87,6 +89,17 @@ export interface VersionRow {
   /** Ranks whose part is missing, as in `1-3,7`; '' for a complete version. */
   missing: string
   metrics: Record<string, number>
+}
+
+export interface VersionColumn {
+  /** A metric. */
+  name: string
+  goal: 'min' | 'max' | null
+}
+
+/** `bestIn`: the columns in which a version is the best. */
+export interface Versions extends Paged<VersionRow & { bestIn: string[] }> {
+  columns: VersionColumn[]
 }
 
 export interface VersionDetails extends VersionRow {

@@ -35,13 +35,19 @@ export const DIRECTED_WORDS: Readonly<Record<Goal, readonly string[]>> = {
   max: ['accuracy', 'acc', 'reward', 'return', 'f1', 'auc', 'bleu', 'iou', 'precision', 'recall', 'r2'],
 }
 
+/** Words that say where or how a metric was measured, as in `Loss/val` and `val_loss_epoch`. */
+const QUALIFIERS = [
+  /^(train(ing)?|val(id(ation)?)?|eval|test|dev)$/,
+  /^(epoch|step|batch|mean|avg|total|macro|micro|top\d*|dataloader|idx|\d*)$/,
+]
+
 function goalOfName(metric: string): Goal | null {
   const spaced = metric.replace(/\/role\/.*/s, '').replace(/([a-z]{2})([A-Z])/g, '$1 $2')
   const word =
     spaced
       .toLowerCase()
       .split(/[^a-z\d]+/)
-      .at(-1) ?? ''
+      .findLast((one) => !QUALIFIERS.some((words) => words.test(one))) ?? ''
   return (['min', 'max'] as const).find((goal) => DIRECTED_WORDS[goal].includes(word)) ?? null
 }
 

@@ -19,6 +19,10 @@ export interface SeriesHead {
   length: number
   /** Steps of one bucket. */
   width: number
+  /** Of abandoned values: the branch that they belong to. */
+  branch?: number | undefined
+  /** The series is empty because its run could not be read. */
+  isUnreadable?: true | undefined
 }
 
 export type Sent = SeriesHead & {
@@ -116,8 +120,9 @@ export function encodeSeries(
   fields: readonly Field[] = FIELDS,
 ): Uint8Array {
   const isExact = fields.includes('last')
-  const series = sent.map(({ run, metric, length, width, columns, exactX }) => ({
-    run, metric, length, width, ...(isExact && { forms: exactForms(fields.map((field) => columns[field])) }),
+  const series = sent.map(({ run, metric, length, width, branch, isUnreadable, columns, exactX }) => ({
+    run, metric, length, width, branch, isUnreadable,
+    ...(isExact && { forms: exactForms(fields.map((field) => columns[field])) }),
     ...(exactX && { exactXs: exactX.size }),
   }))
   const columns = sent.flatMap(({ columns: own, exactX }, place) => [

@@ -1,6 +1,13 @@
 /** Groups of runs and their statistics. Pure. */
 import { paramLabels } from '../../reader/core-labels.ts'
-import { differingNames, identityOf, isSeed, mergedParams, paramOf } from '../../reader/core-params.ts'
+import {
+  differingNames,
+  identityOf,
+  isSeed,
+  mergedParams,
+  normalized,
+  paramOf,
+} from '../../reader/core-params.ts'
 import type { RunLine } from '../types.ts'
 
 export { groupCurve, type GroupCurve, type GroupSeries } from './core-group-curve.ts'
@@ -10,7 +17,7 @@ export { identityOf, isSeed, mergedParams, paramOf }
 type Groupable = Pick<RunLine, 'group' | 'params'>
 
 export interface RunGroup<Run = RunLine> {
-  /** Unique among the groups. Labels are not: the number 1 and the text "1" look alike. */
+  /** Unique among the groups. Labels are not: `true` and the text "true" look alike. */
   key: string
   label: string
   /** For legends and lists. */
@@ -20,7 +27,7 @@ export interface RunGroup<Run = RunLine> {
 
 /** Grouping keys besides those of `keyOfParams`: the run's group, and one group of all runs. */
 export const [BY_GROUP, BY_NOTHING] = ['group', 'params:[]'] as const
-/** Links of earlier releases have this key. It names no hyperparameters, so it follows the listed runs. */
+/** It names no hyperparameters, so that a group's runs differ only in the seed under any filter. */
 export const BY_ALL_BUT_SEED = 'all-but-seed'
 
 /** The grouping key for these hyperparameters: `param:lr`, or `params:["lr","hidden"]` for several. */
@@ -50,8 +57,9 @@ const kindOf = (value: unknown): number => (typeof value === 'number' ? 0 : valu
 
 /** Numbers ascending, then other values in natural order, then missing ones. */
 export function compareParams(a: unknown, b: unknown): number {
-  if (typeof a === 'number' && typeof b === 'number') return a - b
-  return kindOf(a) - kindOf(b) || natural.compare(paramText(a), paramText(b))
+  const [x, y] = [normalized(a), normalized(b)]
+  if (typeof x === 'number' && typeof y === 'number') return x - y
+  return kindOf(x) - kindOf(y) || natural.compare(paramText(a), paramText(b))
 }
 
 /** The sorted names of the hyperparameters that differ between runs, or that only some runs have. */
@@ -65,7 +73,7 @@ const countOf = (runs: readonly Groupable[], names: readonly string[]): number =
   new Set(runs.map((run) => identityIn(run, names))).size
 
 /**
- * Replaces BY_ALL_BUT_SEED with a key that names its hyperparameters, so that later runs cannot change it.
+ * Replaces BY_ALL_BUT_SEED with a key that names the hyperparameters of these runs.
  * One whose every value has a single seed, such as an output directory, would keep all seeds apart.
  */
 export function explicitKey(runs: readonly Groupable[], key: string): string {

@@ -7,7 +7,7 @@ import { numberOf } from '../../reader/core-filter-fields.ts'
 import type { Goal } from './core-best.ts'
 import { identityOf, isSeed } from './core-groups.ts'
 import { meanAndStd, ranksOf } from './core-statistics.ts'
-import { IMPORTANCE_BINS_MAX, IMPORTANCE_RUNS_MIN } from '../limits.ts'
+import { IMPORTANCE_BINS_MAX, IMPORTANCE_NO_EFFECT_RUNS_MIN, IMPORTANCE_RUNS_MIN } from '../limits.ts'
 
 export interface Importance {
   /** 0 to 1. Null if there are too few runs, or too few with the same value, to tell. */
@@ -44,7 +44,7 @@ export function importanceOf(
 ): Importance {
   const used = [...targets.keys()].filter((at) => goal !== null || !Number.isNaN(targets[at]))
   const [own, count] = [used.map((at) => values[at]), used.length]
-  const levels = levelsOf(own, !isSeed(name))
+  const { levels, isBinned } = levelsOf(own, !isSeed(name))
   if (count < IMPORTANCE_RUNS_MIN || levels.length < 2) return UNKNOWN
   // Levels of one run each would explain everything, as an output directory or a unique seed does.
   if (levels.length > Math.ceil(count / 2)) return UNKNOWN
@@ -58,6 +58,8 @@ export function importanceOf(
     0,
   )
   const score = Math.max(0, 1 - ((1 - between / total) * (count - 1)) / (count - levels.length))
+  // With so few runs, bins can hide even an effect that decides everything.
+  if (score === 0 && isBinned && count < IMPORTANCE_NO_EFFECT_RUNS_MIN) return UNKNOWN
   const best = goal === null || score === 0 ? [] : levels[means.indexOf(least(means))]!
   return {
     score: Math.min(1, score),
@@ -71,11 +73,13 @@ const chiSquared95 = (freedom: number): number =>
   freedom * (1 - 2 / (9 * freedom) + Z_95 * Math.sqrt(2 / (9 * freedom))) ** 3
 
 /** The runs in each level, by index: a level per value, or about √n quantile bins of many numbers. */
-function levelsOf(values: readonly unknown[], isOrdered: boolean): number[][] {
+function levelsOf(values: readonly unknown[], isOrdered: boolean): { levels: number[][]; isBinned: boolean } {
   const numbers = values.map((value) => (isOrdered ? finiteOf(value) : null))
   const finite = numbers.filter((one) => one !== null)
   const isBinned = new Set(finite).size > Math.min(finite.length / 2, IMPORTANCE_BINS_MAX)
-  const bins = Math.max(2, Math.min(IMPORTANCE_BINS_MAX, Math.floor(Math.sqrt(finite.length))))
+  // An optimum in the middle, as a learning rate has, needs three bins.
+  const binsMin = finite.length >= 6 ? 3 : 2
+  const bins = Math.max(binsMin, Math.min(IMPORTANCE_BINS_MAX, Math.floor(Math.sqrt(finite.length))))
   const ranks = new Map(ranksOf(finite).map((rank, at) => [finite[at], rank]))
   const levels = new Map<number | string, number[]>()
   for (const [at, number] of numbers.entries()) {
@@ -88,5 +92,5 @@ function levelsOf(values: readonly unknown[], isOrdered: boolean): number[][] {
     if (!levels.has(level)) levels.set(level, [])
     levels.get(level)!.push(at)
   }
-  return [...levels.values()]
+  return { levels: [...levels.values()], isBinned }
 }

@@ -103,6 +103,13 @@ export class ConsoleLines {
   }
 }
 
+/** Those of a few lines that fit. */
+export function matching(lines: readonly Line[], wanted: LinesWanted): Line[] {
+  const all = new ConsoleLines()
+  for (const line of lines) all.add(line)
+  return all.find(wanted).map((place) => all.at(place))
+}
+
 /** Adds the places from `from` on of lines that have `wanted` in them. */
 function searchIn(
   { text, ends, who }: Chunk, wanted: string, speaks: readonly boolean[], first: number, from: number,

@@ -74,10 +74,16 @@ export interface View {
   /** The hyperparameters that label runs and groups; empty: their names. */
   labelBy: string[]
   point: OpenPoint | null
+  /** Charts also draw the values that rewinds have abandoned. */
+  showsAbandoned: boolean
+  /** The chosen step of each media section, as `<step>:<section>`. The others show their newest. */
+  mediaSteps: string[]
+  /** The column of a table of artifact versions, as in `sort`; '': the newest is first. */
+  versionSort: string
 }
 
 export const USUAL: Readonly<View> = {
-  rankGroup: '', labelBy: [], point: null,
+  rankGroup: '', labelBy: [], point: null, showsAbandoned: false, mediaSteps: [], versionSort: '',
   ignoresOutliers: false, charts: [], patterns: [], span: null, rankRole: '',
   runs: [], tab: 'charts', chosen: [], filter: '', sort: '-startedAt', x: '', from: null, to: null,
   smooth: 0, isLog: false, rank: null, step: null, map: '', order: 'rank', artifact: null, page: 0,
@@ -121,6 +127,9 @@ export function linkOf(view: View): string {
   if (view.rankGroup !== '') more.set('ranks', view.rankGroup)
   for (const name of view.labelBy) more.append('label', name)
   if (view.point !== null) more.set('point', JSON.stringify(view.point))
+  if (view.showsAbandoned) more.set('abandoned', '1')
+  for (const one of view.mediaSteps) more.append('media', one)
+  if (view.versionSort !== '') more.set('versions', view.versionSort)
   if (page !== 0) more.set('page', String(page + 1))
   const query = more.toString()
   return `#${pathOf(view)}${query === '' ? '' : `?${query}`}`
@@ -168,7 +177,8 @@ export function viewOf(link: string): View {
     labelBy: more.getAll('label'), point: parsePoint(more.get('point') ?? ''),
     ignoresOutliers: more.get('outliers') === '0', charts: more.getAll('chart').flatMap(parseOptions),
     patterns: more.getAll('pattern'), span: parseSpan(more.get('span') ?? ''),
-    rankRole: more.get('role') ?? '',
+    rankRole: more.get('role') ?? '', showsAbandoned: more.get('abandoned') === '1',
+    mediaSteps: more.getAll('media'), versionSort: more.get('versions') ?? '',
     order: ORDERS.includes(order) ? order as View['order'] : USUAL.order,
     artifact: artifact && plain(artifact[1] ?? ''), page: Math.max(0, Math.floor(number('page') ?? 1) - 1),
   }

@@ -7,10 +7,14 @@ export interface RunChange {
   /** '' restores the logged group. */
   group?: string
   notes?: string
+  /** The name or notes that the user has edited. If another edit has replaced them, this one is refused. */
+  replaces?: string
   addTags?: string[]
   removeTags?: string[]
   archived?: boolean
 }
+
+export const STALE_EDIT = 'someone else has edited this meanwhile'
 
 export interface EditedRun {
   run: string
@@ -63,6 +67,7 @@ const FIELDS = new Map([
   ['name', isText],
   ['group', isText],
   ['notes', isText],
+  ['replaces', isText],
   ['addTags', isTexts],
   ['removeTags', isTexts],
   ['archived', (value) => typeof value === 'boolean'],

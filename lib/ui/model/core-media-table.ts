@@ -56,7 +56,10 @@ export function roundedCell(
   cell: string,
 ): string {
   const value = isNumeric[column] === true && /[.,e]/i.test(cell) ? cellNumber(cell, hasDecimalComma) : null
-  const rounded = value === null || !Number.isFinite(value) ? cell : formatValue(value)
+  if (value === null || !Number.isFinite(value)) return cell
+  // A suffix such as M would round away whole digits.
+  const isLarge = Math.abs(value) >= 1000 && Math.abs(value) < 1e15
+  const rounded = isLarge ? Math.round(value).toLocaleString('en-US') : formatValue(value)
   return rounded.length < cell.length - 2 ? rounded : cell
 }
 

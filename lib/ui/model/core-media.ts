@@ -70,7 +70,11 @@ export interface MediaAnswers {
 }
 
 /** `isPart`: a ledger is still being read, and the client should ask again. */
-export type MediaAnswer<Show extends keyof MediaAnswers> = MediaAnswers[Show] & { isPart: boolean }
+/** `unreadable`: the runs that are left out because they could not be read. */
+export type MediaAnswer<Show extends keyof MediaAnswers> = MediaAnswers[Show] & {
+  isPart: boolean
+  unreadable?: string[]
+}
 
 export const NO_STEP = -1
 

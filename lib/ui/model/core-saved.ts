@@ -8,13 +8,13 @@ import type { ArtifactAnswers, ArtifactsAsked, Problem } from '../artifacts/type
 import type { Sent } from './core-frame.ts'
 import type { MediaFile } from './core-media.ts'
 import type { Basis } from './core-rank-map.ts'
-import type { CountsAnswer, CountsAsked, FullStatus, PlacedLine, RunsAnswer } from '../types.ts'
+import type { CountsAnswer, CountsAsked, FullStatus, LinesAnswer, RunsAnswer } from '../types.ts'
 
 export interface SavedFacts {
   runs: RunsAnswer
   status: Record<string, FullStatus>
   /** The last lines of each run, and how many there were. */
-  lines: Record<string, { lines: PlacedLine[]; total: number }>
+  lines: Record<string, Pick<LinesAnswer, 'lines' | 'total' | 'progress'>>
   /** Histograms and confusion matrices, by run and countsKey(). */
   counts: Record<string, Record<string, CountsAnswer>>
   /** By artifactsKey(). */
@@ -27,6 +27,7 @@ export interface SavedFacts {
 
 /** … and the other parts: `facts`, the series of all runs, and their finer first steps. */
 export const [FACTS, SERIES, EARLY_SERIES] = ['facts', 'series', 'early-series'] as const
+export const ABANDONED_SERIES = 'abandoned-series'
 export const mapPart = (at: number): string => `map ${at}`
 export const filePart = (sha256: string): string => `file ${sha256}`
 export const partId = (part: string): string => `saved-${part.replace(' ', '-')}`

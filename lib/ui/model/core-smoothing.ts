@@ -4,6 +4,10 @@
  * A smoothed point is the weighted mean of itself and the points that were logged before it. The weights
  * depend only on x values, and all lines of a chart share one scale. So a run's length cannot change its
  * line, and of two runs with the same x values, the one that is always higher stays higher.
+ *
+ * Runs that log at different intervals must keep their order too, so the mean approximates an integral over
+ * the line. The newest point counts half, as in the trapezoidal rule. And weights grow with the square of a
+ * point's index, because a sparse run's first value would otherwise stand for its whole first interval.
  */
 import { greatest, least } from '../../base/extremes.ts'
 import { SMOOTHING_INTERVALS } from '../limits.ts'
@@ -43,17 +47,22 @@ export function smoothed(
   // stretch before it. `earlier` has all points before `current`, weighted by their distance.
   let current: Total = { sum: 0, weight: 0 }
   let [previous, earlier, fading] = [current, current, current]
-  let [x, decay] = [NaN, 1]
+  let [x, decay, count] = [NaN, 1, 0]
+  let [hasRisen, hasFallen] = [false, false]
+  const masses = new Float64Array(xs.length)
   for (let index = 0; index < xs.length; index++) {
     const at = order?.[index] ?? index
     const value = values[at] ?? NaN
     decay *= decays[at] ?? 0
     if (!Number.isFinite(value)) continue
+    const mass = (masses[at] = (count++) ** 2)
     if (xs[at] !== x) {
+      hasRisen ||= (xs[at] ?? NaN) > x
+      hasFallen ||= (xs[at] ?? NaN) < x
       earlier =
         order === null
           ? { sum: (earlier.sum + current.sum) * decay, weight: (earlier.weight + current.weight) * decay }
-          : totalAround(at, values, decays, result)
+          : totalAround(at, values, decays, masses, hasRisen && hasFallen)
       // A point that straddles two epochs has an x of its own, and must not end the fade.
       fading = replacing(current, previous)
       previous = current
@@ -61,10 +70,11 @@ export function smoothed(
       x = xs[at] ?? NaN
     }
     decay = 1
-    current.sum += value
-    current.weight++
+    current.sum += mass * value
+    current.weight += mass
     const recent = replacing(current, fading)
-    result[at] = (earlier.sum + recent.sum) / (earlier.weight + recent.weight)
+    const weight = earlier.weight + recent.weight - mass / 2
+    result[at] = count === 1 ? value : (earlier.sum + recent.sum - (mass * value) / 2) / weight
   }
   return result
 }
@@ -101,17 +111,25 @@ function loggingOrder(steps: Float64Array): number[] | null {
   return [...steps.keys()].toSorted((a, b) => (steps[a] ?? 0) - (steps[b] ?? 0))
 }
 
-/** Where an axis goes back, earlier points lie on both sides. They are those that already have a `result`. */
-function totalAround(at: number, values: Float64Array, decays: Float64Array, result: Float64Array): Total {
+/** Where an axis goes back, earlier points lie on both sides. They are those that already have a mass. */
+function totalAround(
+  at: number,
+  values: Float64Array,
+  decays: Float64Array,
+  masses: Float64Array,
+  hasTurned: boolean,
+): Total {
   const total = { sum: 0, weight: 0 }
   for (const side of [-1, 1]) {
     let weight = 1
     for (let other = at + side; other >= 0 && other < values.length; other += side) {
       weight *= decays[side < 0 ? other + 1 : other] ?? 0
       if (weight < Number.EPSILON) break
-      if (Number.isNaN(result[other])) continue
-      total.sum += weight * (values[other] ?? 0)
-      total.weight += weight
+      if (masses[other] === 0) continue
+      // An axis that has turned comes back to the run's first points, which would otherwise hardly count.
+      const mass = masses[hasTurned ? at : other] ?? 0
+      total.sum += weight * mass * (values[other] ?? 0)
+      total.weight += weight * mass
     }
   }
   return total

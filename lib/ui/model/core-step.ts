@@ -81,6 +81,8 @@ export function gapOf({ rows, step, lastStep }: Columns): number {
 export interface Move {
   metric: string
   step: number
+  /** Set if `value` is the extreme of the steps from `step` to this one. */
+  lastStep?: number
   /** The median of the earlier values in the range, or the value at the chosen step. */
   usual: number
   value: number
@@ -99,21 +101,36 @@ export function movesOf(series: readonly Sent[], [from, to]: readonly [number, n
     if (earlier.length < EARLIER_MIN || Number.isNaN(usual)) return []
     const deviation = greatest(earlier.map((at) => distance(farthest(columns, at, usual).value, usual)))
     const unit = Math.max(deviation, DEVIATION_MIN * Math.abs(usual), Number.MIN_VALUE)
-    return places
+    const sizeOf = (value: number): number => Math.min(Number.MAX_VALUE, distance(value, usual) / unit)
+    const moved = places
       .filter(
         (at) =>
           at >= earlier.length &&
           ((columns.step[at] ?? to) <= to || (columns.lastStep[at - 1] ?? to) <= from),
       )
       .map((at) => {
-        const { value, rank } = farthest(columns, at, usual)
-        const size = Math.min(Number.MAX_VALUE, distance(value, usual) / unit)
-        return { metric, step: columns.step[at] ?? from, usual, value, rank, size }
+        const [step = from, lastStep = step] = [columns.step[at], columns.lastStep[at]]
+        const extreme = farthest(columns, at, usual)
+        // A rank is named only if the others have not moved with it.
+        const isOnAllRanks = extremesOf(columns, at).every(
+          ({ value }) => sizeOf(value) >= MOVED && value > usual === extreme.value > usual,
+        )
+        const merged = (extreme.value > usual ? columns.high : columns.low)[at] ?? NaN
+        const shown = isOnAllRanks && extreme.rank >= 0 ? { value: merged, rank: -1 } : extreme
+        return {
+          metric,
+          step,
+          ...(lastStep > step && { lastStep }),
+          usual,
+          ...shown,
+          size: sizeOf(extreme.value),
+        }
       })
-      .sort((a, b) => b.size - a.size)
-      .slice(0, 1)
+      .filter(({ size }) => size >= MOVED)
+    // The first of these steps is where it began.
+    return moved.slice(0, 1).map((first) => ({ ...first, size: greatest(moved.map(({ size }) => size)) }))
   })
-  return moves.filter(({ size }) => size >= MOVED).sort((a, b) => b.size - a.size)
+  return moves.sort((a, b) => b.size - a.size)
 }
 
 /** The metrics whose values differ between two steps, by the largest factor first. */

@@ -34,17 +34,22 @@ export interface Sweep {
 /** A selected range of positions on each axis, by column. */
 export type Brushes = ReadonlyMap<string, readonly [low: number, high: number]>
 
-/** The columns that can be the target. The first is the default: the declared metric that most runs have. */
+/**
+ * The columns that can be the target. The first is the default: a declared or held-out metric of most runs.
+ */
 export function targetsOf(runs: readonly RunLine[]): { declared: string[]; others: string[] } {
   const counts = new Map<string, number>()
   for (const { metric } of runs.flatMap(({ metrics }) => metrics)) {
     counts.set(metric, (counts.get(metric) ?? 0) + 1)
   }
   const declared = declaredMetrics(runs)
+  // Trials that have failed or only begun lack the validation, and must not change the target.
   const isHeldOut = (name: string): number =>
-    Number(/(^|[^a-z])(val(id(ation)?)?|eval)([^a-z]|$)/i.test(name))
+    Number(
+      /(^|[^a-z])(val(id(ation)?)?|eval)([^a-z]|$)/i.test(name) && 2 * (counts.get(name) ?? 0) >= runs.length,
+    )
   const columns = (names: string[]): string[] =>
-    scriptFirst(names.sort((a, b) => counts.get(b)! - counts.get(a)! || isHeldOut(b) - isHeldOut(a))).map(
+    scriptFirst(names.sort((a, b) => isHeldOut(b) - isHeldOut(a) || counts.get(b)! - counts.get(a)!)).map(
       (name) => `metric:${name}`,
     )
   const summaries = [...namesOf(runs, 'summary')]

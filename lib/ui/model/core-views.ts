@@ -45,6 +45,8 @@ const PLACE: readonly (keyof View)[] = [
   'order',
   'rankGroup',
   'point',
+  'mediaSteps',
+  'versionSort',
 ]
 
 /** The place of one view with the settings of another. */

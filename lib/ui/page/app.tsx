@@ -8,6 +8,7 @@ import { CopyLink } from './copy-link.tsx'
 import { Keys } from './keys.tsx'
 import { Link } from './link.tsx'
 import { List } from './list.tsx'
+import { useAccess } from './manage.ts'
 import { storageProblem } from './preferences.ts'
 import { ProjectPicker } from './project-picker.tsx'
 import { RunPage } from './run-page.tsx'
@@ -70,6 +71,7 @@ function skipToContent(): void {
 }
 
 function Header(): JSX.Element {
+  const access = useAccess()
   const tab = (name: keyof typeof PAGES, to: Partial<View>): JSX.Element => (
     <Link to={to} aria-current={page.value === name}>
       {PAGES[name]}
@@ -94,6 +96,11 @@ function Header(): JSX.Element {
       </span>
       {/* A saved report has only the first rows of each artifact table, so a search would miss the rest. */}
       {!client.isSaved && page.value === 'artifacts' && <Search what={listed} />}
+      {!client.isSaved && (access === 'read-only' || access === 'needs-token') && (
+        <span class="badge" title="This link cannot change runs or saved views">
+          Read-only
+        </span>
+      )}
       {!client.isSaved && <ViewMenu />}
       {!client.isSaved && <CopyLink />}
       <Keys />

@@ -52,17 +52,18 @@ function BulkDialog({ runs, verb, change, noteOf, isDanger = false, children }: 
   const [failures, setFailures] = useState<ReadonlyMap<string, string> | null>(null)
   const [progress, setProgress] = useState('')
   const remaining = runs.filter(({ id }) => failures?.has(id) ?? true)
-  const submit = async (isClosed: () => boolean): Promise<void> => {
+  const submit = async (isStopped: () => boolean): Promise<void> => {
     const failed = new Map<string, string>()
     for (const [at, run] of remaining.entries()) {
-      if (isClosed()) return
       setProgress(`${count(at + 1)} of ${count(remaining.length)}…`)
-      await change!(run).catch((error: unknown) => failed.set(run.id, errorText(error)))
+      if (isStopped()) failed.set(run.id, '')
+      else await change!(run).catch((error: unknown) => failed.set(run.id, errorText(error)))
     }
     setProgress('')
     if (failed.size === 0) return
     setFailures(failed)
     const done = runCount(runs.length - failed.size)
+    if (isStopped()) throw new Error(`${verb} was stopped after ${done}. The runs above are unchanged.`)
     throw new Error(`${verb} failed for ${runCount(failed.size)}, listed above, and succeeded for ${done}.`)
   }
   return (
@@ -125,16 +126,19 @@ function DeleteDialog({ runs }: Runs): JSX.Element {
     const all = runs.map(async ({ id }) => [id, await checkRemoval(id)] as const)
     void Promise.all(all).then((found) => setChecks(new Map(found)))
   }, [runs])
-  const noteOf = ({ id }: RunLine): string => {
-    const check = checks?.get(id)
+  const noteOf = ({ id }: RunLine, check = checks?.get(id)): string => {
     if (check === undefined) return ''
     if ('refused' in check) return check.refused
     if (check.linkTo !== null) return `Only a symbolic link is deleted. The run at ${check.linkTo} is kept.`
     return check.undelivered ? `Its undelivered data will be lost, unless you run rankzero sync ${id}.` : ''
   }
-  // A run that was refused has not been checked for undelivered data, so it is not deleted unseen.
   const change = async (run: RunLine): Promise<void> => {
-    if ('refused' in checks!.get(run.id)!) throw new Error(noteOf(run))
+    if ('refused' in checks!.get(run.id)!) {
+      const check = await checkRemoval(run.id)
+      setChecks((known) => new Map(known).set(run.id, check))
+      // A warning that the user has not seen takes another try.
+      if (noteOf(run, check) !== '') throw new Error(noteOf(run, check))
+    }
     await removeRun(run.id)
     deselect(run.id)
   }

@@ -5,8 +5,8 @@ import type { MediaAnswer, MediaAnswers, MediaAsked } from '../model/core-media.
 import type { Basis } from '../model/core-rank-map.ts'
 import { seriesKey } from '../model/core-saved.ts'
 import type {
-  CountsAnswer, CountsAsked, FirstProject, FullStatus, LinesAnswer, LinesAsked, MetricNames, RankValue,
-  RunMetrics, RunPage, RunPageAsked, RunsAnswer, SeriesAsked,
+  AbandonedAsked, CountsAnswer, CountsAsked, FirstProject, FullStatus, LinesAnswer, LinesAsked, MetricNames,
+  RankValue, RunMetrics, RunPage, RunPageAsked, RunsAnswer, SeriesAsked,
 } from '../types.ts'
 
 /** All throw an Error that says what is wrong. */
@@ -23,6 +23,9 @@ export interface Client {
     asked: SeriesAsked,
     fields: readonly string[],
   ): Promise<{ series: Sent[]; isPart: boolean }>
+  /** A report has abandoned values only if its view shows them. */
+  hasAbandoned: boolean
+  abandoned(run: string, asked: AbandonedAsked): Promise<{ series: Sent[]; isPart: boolean }>
   /** Null: not saved. */
   map(run: string, metric: string, basis: Basis): Promise<RankMap | null>
   lines(run: string, asked: LinesAsked): Promise<LinesAnswer>
@@ -78,6 +81,13 @@ export const served: Client = {
       series: runs.flatMap((run) => metrics.flatMap((metric) => found.get(seriesKey({ run, metric })) ?? [])),
       isPart: answers.some(({ isPart }) => isPart),
     }
+  },
+  hasAbandoned: true,
+  async abandoned(run, { metrics, ...asked }) {
+    const parts = shortLists(metrics).map(async (metric) =>
+      decodeSeries(await binary('abandoned', { run, metric, ...asked })))
+    const answers = await Promise.all(parts)
+    return { series: answers.flatMap(({ series }) => series), isPart: answers.some(({ isPart }) => isPart) }
   },
   map: async (run, metric, basis) => decodeMap(await binary('ranks', { run, metric, basis })),
 }

@@ -121,8 +121,8 @@ export function Console({ run }: { run: string }): JSX.Element {
     else if (height > 0) first.value = Math.max(0, Math.floor((scrollTop / height) * found) - MOST / 4)
   }
   if (answer.value === null) return <p class="none">Loading…</p>
-  const { lines, total, isPart, hasEarlier, first: begin } = answer.value
-  if (total === 0 && !isPart && !hasEarlier) return <NoLogs />
+  const { lines, total, isPart, hasEarlier, first: begin, progress = [] } = answer.value
+  if (total === 0 && progress.length === 0 && !isPart && !hasEarlier) return <NoLogs />
   const top = Math.min(pxOf(begin), Math.max(0, height - lines.length * LINE_PX))
   return (
     <section class="console">
@@ -142,6 +142,11 @@ export function Console({ run }: { run: string }): JSX.Element {
           </div>
         </div>
       </div>
+      {progress.map(({ time, ranks, role, stream, line }) => (
+        <p class="open-line" key={`${role} ${ranks} ${stream}`} title="A line that has not ended">
+          <span>{clock(time)}</span> <b>{rolePrefix(role)}rank {ranks}</b> <code>{line}</code>
+        </p>
+      ))}
     </section>
   )
 }
@@ -167,19 +172,22 @@ export function useLineLabels(run: string, lines: readonly PlacedLine[]): LineLa
   return { name, of, style: { '--step-width': `${chars}ch`, '--axis-width': `${name.length + 1}ch` } }
 }
 
+export const startsLaunch = ({ launch, role }: PlacedLine, before: PlacedLine | undefined): boolean =>
+  launch !== undefined && before?.role === role && launch > (before?.launch ?? Infinity)
+
 function LogLine(
   props: { line: PlacedLine; before: PlacedLine | undefined; wraps: boolean; labels: LineLabels },
 ): JSX.Element {
   const { before, wraps, labels } = props
   const { time, ranks, stream, line, launch, role } = props.line
-  const startsLaunch = launch !== undefined && before?.role === role && launch > (before?.launch ?? Infinity)
+  const isFirst = startsLaunch(props.line, before)
   return (
-    <div class={`words${stream === 'stderr' ? ' stderr' : ''}${startsLaunch ? ' launch' : ''}`}>
+    <div class={`words${stream === 'stderr' ? ' stderr' : ''}${isFirst ? ' launch' : ''}`}>
       <span>{clock(time)}</span>
       <span>{labels.of(props.line)}</span>
       <b title={rolePrefix(role) + ranks}>{ranks.replaceAll('-', '–')}</b>
       <code title={stream ?? undefined}>{wraps ? line : line.replaceAll('\n', ' ↵ ')}</code>
-      {startsLaunch && <i role="separator">Attempt {launch}</i>}
+      {isFirst && <i role="separator">Attempt {launch}</i>}
     </div>
   )
 }

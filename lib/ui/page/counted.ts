@@ -5,7 +5,7 @@ import { useEffect, useMemo } from 'preact/hooks'
 import type { CountsOf } from '../../record/index.ts'
 import type { CountsAnswer } from '../types.ts'
 import { SIGHT } from './series.ts'
-import { client, follow } from './store.ts'
+import { client, follow, view } from './store.ts'
 
 export interface Counted<Shown> {
   /** Ascending. */
@@ -21,18 +21,23 @@ export function useCounts<Shown extends CountsAnswer['changed'][number]>(
   box: RefObject<HTMLElement | null>,
 ): Signal<Counted<Shown>> {
   const shown = useMemo(() => signal<Counted<Shown>>({ all: [], width: 1 }), [run, type, name])
+  const { from, to } = view.value
   useEffect(() => {
-    let since = 0
+    const steps = { ...(from !== null && { from }), ...(to !== null && { to }) }
+    let [since, isWanted] = [0, true]
     let stop = (): void => {}
     const load = async (): Promise<void> => {
       for (let isPart = true; isPart;) {
-        const answer = await client.counts(run, { type, name, since })
+        const answer = await client.counts(run, { type, name, since, ...steps })
+        if (!isWanted) return
+        const isFirst = since === 0
         ;({ now: since, isPart } = answer)
         // A rewind can remove steps without changing any.
-        if (answer.changed.length === 0 && answer.steps.length === shown.peek().all.length) continue
-        const steps = new Map(shown.peek().all.map((one) => [one.step, one]))
-        for (const one of answer.changed) steps.set(one.step, one as Shown)
-        shown.value = { all: answer.steps.flatMap((step) => steps.get(step) ?? []), width: answer.width }
+        if (!isFirst && answer.changed.length === 0 && answer.steps.length === shown.peek().all.length)
+          continue
+        const known = new Map(shown.peek().all.map((one) => [one.step, one]))
+        for (const one of answer.changed) known.set(one.step, one as Shown)
+        shown.value = { all: answer.steps.flatMap((step) => known.get(step) ?? []), width: answer.width }
       }
     }
     const sight = new IntersectionObserver(([one]) => {
@@ -41,9 +46,10 @@ export function useCounts<Shown extends CountsAnswer['changed'][number]>(
     }, SIGHT)
     sight.observe(box.current!)
     return () => {
+      isWanted = false
       sight.disconnect()
       stop()
     }
-  }, [run, type, name])
+  }, [run, type, name, from, to])
   return shown
 }

@@ -10,7 +10,7 @@ import { columnOf, outlineOf, paintHeat, reachOf, type Reach } from './heat.ts'
 import { isDark } from './run-colours.ts'
 import { Slider } from './slider.tsx'
 import { inRun, useStepLabels } from './step/labels.tsx'
-import { view } from './store.ts'
+import { client, go, view } from './store.ts'
 import { brief, count } from './words.ts'
 
 /** A longer class name would widen its column of a confusion matrix, so the names are written vertically. */
@@ -27,8 +27,36 @@ interface Of {
 export const Counts = ({ run, of }: Of): JSX.Element =>
   of.type === 'histogram' ? <Histogram run={run} of={of} /> : <Confusion run={run} of={of} />
 
-const LeftOut = ({ width }: { width: number }): JSX.Element | null =>
-  width > 1 ? <span>showing 1 of every {count(width)} steps</span> : null
+/** A report has no further steps. */
+function zoomAround(step: number | undefined, width: number): void {
+  if (step === undefined || width === 1 || client.isSaved) return
+  go({ from: Math.max(0, step - width), to: step + 2 * width, span: null })
+}
+
+function LeftOut({ width, step }: { width: number; step: number | undefined }): JSX.Element | null {
+  if (width === 1) return null
+  const text = `showing 1 of every ${count(width)} steps`
+  return client.isSaved ? (
+    <span>{text}</span>
+  ) : (
+    <button
+      type="button"
+      class="quiet"
+      title="Zoom in around this step"
+      onClick={() => zoomAround(step, width)}
+    >
+      {text}
+    </button>
+  )
+}
+
+function useZoomed<One extends { step: number }>(all: readonly One[]): readonly One[] {
+  const { from, to } = view.value
+  return useMemo(
+    () => all.filter(({ step }) => step >= (from ?? 0) && step <= (to ?? Infinity)),
+    [all, from, to],
+  )
+}
 
 /** Of the last that is not beyond `step`; of the first, if all are. */
 const placeAt = (all: readonly ShownHistogram[], step: number | null): number =>
@@ -39,11 +67,8 @@ function Histogram({ run, of }: Of): JSX.Element {
   const own = useMemo(() => signal<number | null>(null), [run, of.name])
   const hasFocus = useMemo(() => signal(false), [run, of.name])
   const { all, width } = useCounts<ShownHistogram>(run, of, box).value
-  const { x, from, to } = view.value
-  const shown = useMemo(
-    () => all.filter(({ step }) => step >= (from ?? 0) && step <= (to ?? Infinity)),
-    [all, from, to],
-  )
+  const { x } = view.value
+  const shown = useZoomed(all)
   const reach = useMemo(() => reachOf(shown), [shown])
   // Where charts go by steps, all of them have one cursor.
   const pointed = x === 'step' || x === '' ? cursor : own
@@ -60,13 +85,17 @@ function Histogram({ run, of }: Of): JSX.Element {
           <span>{brief(reach.high)}</span>
           <span>{brief(reach.low)}</span>
         </div>
-        <Heat name={of.name} shown={shown} reach={reach} pointed={pointed} hasFocus={hasFocus} />
+        <Heat
+          name={of.name}
+          {...{ shown, reach, pointed, hasFocus }}
+          zoom={() => zoomAround(one?.step, width)}
+        />
         <svg class="bins" viewBox="0 0 1 1" preserveAspectRatio="none" aria-hidden="true">
           {one !== undefined && one.counts.length > 0 && <path d={outlineOf(one)} />}
         </svg>
         <p class="foot">
           <span>{labels.cell({ run, step: reach.from })}</span>
-          <LeftOut width={width} />
+          <LeftOut width={width} step={one?.step} />
           <span>{labels.cell({ run, step: reach.to })}</span>
         </p>
         <p class="foot">
@@ -84,12 +113,14 @@ function Heat({
   reach,
   pointed,
   hasFocus,
+  zoom,
 }: {
   name: string
   shown: readonly ShownHistogram[]
   reach: Reach
   pointed: Signal<number | null>
   hasFocus: Signal<boolean>
+  zoom: () => void
 }): JSX.Element {
   const canvas = useRef<HTMLCanvasElement>(null)
   useEffect(() => {
@@ -104,6 +135,7 @@ function Heat({
     pointed.value = shown.findLast((_, place) => columnOf(shown, place)[0] <= part)?.step ?? null
   }
   const press = (event: KeyboardEvent): void => {
+    if (event.key === 'Enter') return zoom()
     const by = { ArrowLeft: -1, ArrowRight: 1, Home: -Infinity, End: Infinity }[event.key]
     if (by === undefined) return
     event.preventDefault()
@@ -120,6 +152,7 @@ function Heat({
       aria-label={`histogram of ${name} over ${shown.length} steps`}
       onKeyDown={press}
       onMouseMove={move}
+      onClick={zoom}
       onMouseLeave={() => {
         pointed.value = null
       }}
@@ -146,7 +179,8 @@ function Facts({ one: { ranks, counts, nan, inf }, at }: { one: ShownHistogram; 
 function Confusion({ run, of }: Of): JSX.Element {
   const box = useRef<HTMLElement>(null)
   const chosen = useMemo(() => signal<number | null>(null), [run, of.name])
-  const { all, width } = useCounts<ShownConfusion>(run, of, box).value
+  const { all: loaded, width } = useCounts<ShownConfusion>(run, of, box).value
+  const all = useZoomed(loaded)
   const found = all.findIndex(({ step }) => step === chosen.value)
   const at = found < 0 ? all.length - 1 : found
   const one = all[at]
@@ -169,9 +203,10 @@ function Confusion({ run, of }: Of): JSX.Element {
           chosen.value = place === null ? null : all[place]!.step
         }}
       >
-        <LeftOut width={width} />
+        <LeftOut width={width} step={one?.step} />
       </Slider>
       {one !== undefined && <Matrix one={one} />}
+      {one === undefined && view.value.from !== null && <p class="dim">No matrix in this range</p>}
     </section>
   )
 }

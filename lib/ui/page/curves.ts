@@ -30,27 +30,39 @@ export interface Curves {
   axis: string
   runs: readonly Curve[]
   rank: Curve | null
+  /** One for each run and branch. */
+  abandoned?: readonly Curve[]
 }
 
 /** @param span Points outside it are dropped, if it is on this axis. */
 export function curvesOf(shown: Shown, axis = shown.axis, span: Span | null = null): Curves {
-  const { runs: sent, by, earlier = [], rank } = shown
+  const { runs: sent, by, earlier = [], rank, abandoned = [] } = shown
   // By the run, not by the place: a saved page has no entry for a run without the metric.
   const curveOf = (one: Sent): Curve[] => {
-    const parts = [...by, ...earlier].filter(({ run, length }) => run === one.run && length > 0)
+    // An abandoned value has the x that its own branch logged, which later training may have changed.
+    const own = abandoned.filter(
+      ({ metric, branch }) => metric === metricOfAxis(axis) && branch === one.branch,
+    )
+    const parts = [...own, ...by, ...earlier].filter(({ run, length }) => run === one.run && length > 0)
     return one.length === 0 ? [] : [curve(one, axis, parts)]
   }
   const all = sent.flatMap(curveOf)
   // Nobody chose a declared axis in the selector, so it must not hide a whole run.
   if (isDeclared(axis) && all.some(({ xs }) => xs.length === 0)) return curvesOf(shown, 'step')
   const cut = (one: Curve): Curve => (span?.[0] === axis ? within(one, span) : one)
-  return { axis, runs: all.map(cut), rank: rank === null ? null : (curveOf(rank).map(cut)[0] ?? null) }
+  const branches = abandoned.filter(({ metric }) => metric === sent[0]?.metric)
+  return {
+    axis,
+    runs: all.map(cut),
+    rank: rank === null ? null : (curveOf(rank).map(cut)[0] ?? null),
+    abandoned: branches.flatMap(curveOf).map(cut),
+  }
 }
 
 /** Only what a logarithmic x axis can show. */
-export function withPositiveX({ axis, runs: all, rank }: Curves): Curves {
+export function withPositiveX({ axis, runs: all, rank, abandoned = [] }: Curves): Curves {
   const cut = (one: Curve): Curve => within(one, [axis, Number.MIN_VALUE, Infinity])
-  return { axis, runs: all.map(cut), rank: rank && cut(rank) }
+  return { axis, runs: all.map(cut), rank: rank && cut(rank), abandoned: abandoned.map(cut) }
 }
 
 function within({ xs, columns, approximate = new Set(), ...rest }: Curve, [, from, to]: Span): Curve {

@@ -22,9 +22,9 @@ export interface DialogProps {
   subject?: ComponentChildren
   /**
    * Null: it cannot be submitted yet. Absent: it only informs. If it fails, the dialog stays open and shows
-   * the error.
+   * the error. `isStopped`: the user has asked to cancel meanwhile.
    */
-  submit?: ((isClosed: () => boolean) => Promise<void>) | null
+  submit?: ((isStopped: () => boolean) => Promise<void>) | null
   action?: string
   isDanger?: boolean
   isWide?: boolean
@@ -41,18 +41,30 @@ export function Dialog(props: DialogProps): JSX.Element {
     dialog.current!.showModal()
     dialog.current!.querySelector('input')?.select()
   }, [])
+  const isStopped = useRef(false)
   const close = (): void => dialog.current?.close()
+  // Closing during a request would hide its outcome, and lose what was typed. A second click closes anyway.
+  const cancel = (): void => {
+    if (!isBusy || isStopped.current) close()
+    isStopped.current = true
+  }
   const onSubmit = (event: Event): void => {
     event.preventDefault()
     if (!submit || isBusy) return
     setBusy(true)
-    submit(() => dialog.current?.open !== true).then(close, (failure: unknown) => {
+    isStopped.current = false
+    submit(() => isStopped.current).then(close, (failure: unknown) => {
       setError(errorText(failure))
       setBusy(false)
     })
   }
-  // The page's shortcuts do not apply inside a dialog.
-  const keepKeys = (event: Event): void => event.stopPropagation()
+  const keepKeys = (event: KeyboardEvent): void => {
+    // The page's shortcuts do not apply inside a dialog.
+    event.stopPropagation()
+    if (!isBusy || event.key !== 'Escape') return
+    event.preventDefault()
+    isStopped.current = true
+  }
   return (
     <dialog
       ref={dialog}
@@ -70,7 +82,7 @@ export function Dialog(props: DialogProps): JSX.Element {
           </p>
         )}
         <div class="actions">
-          <button type="button" onClick={close}>
+          <button type="button" onClick={cancel}>
             {submit === undefined ? 'Close' : 'Cancel'}
           </button>
           {submit !== undefined && (

@@ -3,7 +3,7 @@ import type { JSX } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Finding } from '../../record/diagnosis.ts'
 import { findingDetails, findingLabel, findingMessage } from '../../record/finding-text.ts'
-import { byUrgency, isRecovered, isRestarted } from '../../record/findings.ts'
+import { byUrgency, sequelOf } from '../../record/findings.ts'
 import { loggedStepOf } from '../model/core-moments.ts'
 import type { FullStatus } from '../types.ts'
 import { capitalized } from './all-ranks/text.ts'
@@ -46,14 +46,6 @@ export function Findings({ run, status }: { run: string; status: FullStatus }): 
       {alertsDropped > 0 && <small> Alerts dropped as repeated or too many: {count(alertsDropped)}</small>}
     </section>
   )
-}
-
-/** What made up for a crash; '' if nothing has. */
-function sequelOf(finding: Finding, status: FullStatus): string {
-  if (isRecovered(finding, status.failed)) return 'the run recovered'
-  return finding.kind === 'crash' && isRestarted(finding.failure ?? finding, status)
-    ? 'the job was restarted'
-    : ''
 }
 
 /** Without a traceback, as for a Node rank, the error is shown if the message has only its beginning. */

@@ -5,7 +5,9 @@ import { BulkActions } from './bulk-actions.tsx'
 import { download } from './download.ts'
 import { Icon } from './icon.tsx'
 import { RunFilter } from './run-filter.tsx'
-import { allRuns, filteredRuns, go, isLoaded, isPaging, noMatchHint, runs, view } from './store.ts'
+import {
+  allRuns, baselineRun, filteredRuns, go, isLoaded, isPaging, noMatchHint, project, view,
+} from './store.ts'
 import { GroupBy } from './sweep/group-by.tsx'
 import { ColumnPicker } from './table/column-picker.tsx'
 import { Grid } from './table/grid.tsx'
@@ -13,7 +15,10 @@ import { collapsed, columns, groups, openRuns, selected, sortedRuns } from './ta
 import { count } from './words.ts'
 
 export function List(): JSX.Element {
-  const [listed, total] = [filteredRuns.value.length, allRuns.value.length]
+  const listed = filteredRuns.value.length
+  const ofProject = allRuns.value.filter((run) => ['', run.project].includes(project.value))
+  // A link or a saved view can also list runs of other projects.
+  const total = Math.max(listed, ofProject.length)
   return (
     <main class="list">
       <div class="bar">
@@ -41,7 +46,7 @@ export function List(): JSX.Element {
           </button>
         </div>
       </div>
-      {listed > 0 ? <Grid /> : isLoaded.value && <NoRuns total={total} />}
+      {listed > 0 ? <Grid /> : isLoaded.value && <NoRuns total={allRuns.value.length} />}
       {selected.value.size > 0 && <Selection ids={[...selected.value]} />}
     </main>
   )
@@ -52,14 +57,20 @@ function downloadCsv(): void {
   download('runs.csv', new Blob([tableCsv(sortedRuns.value, ids)], { type: 'text/csv' }))
 }
 
+/** Runs stay selected across filters, to be compared. Only those in the table can be changed. */
 function Selection({ ids }: { ids: string[] }): JSX.Element {
+  const inTable = new Map([...filteredRuns.value, baselineRun.value].map((run) => [run?.id, run]))
+  const listed = ids.flatMap((id) => inTable.get(id) ?? [])
   return (
     <div class="bar selected-runs">
       <b role="status">{count(ids.length)} selected</b>
+      {listed.length < ids.length && (
+        <small>{count(ids.length - listed.length)} hidden by the filter, which no action changes</small>
+      )}
       <button type="button" class="quiet" onClick={() => go({ chosen: [] })}>
         Clear selection
       </button>
-      <BulkActions runs={ids.map((id) => runs.value.get(id)!)} />
+      {listed.length > 0 && <BulkActions runs={listed} />}
       <button type="button" class="primary" onClick={() => openRuns(ids)}>
         {ids.length === 1 ? 'Open run' : `Compare ${ids.length} runs`}
       </button>

@@ -10,7 +10,7 @@ import { preference } from './preferences.ts'
 import { Slider } from './slider.tsx'
 import { stepAtAxis } from './step/axis.tsx'
 import { type StepLabels, useStepLabels } from './step/labels.tsx'
-import { view } from './store.ts'
+import { go, view } from './store.ts'
 import { count } from './words.ts'
 
 /** The width of an image, in pixels. */
@@ -28,6 +28,9 @@ export function MediaSections({ runs }: { runs: readonly RunLine[] }): JSX.Eleme
   return (
     <div class="media" style={{ '--tile': `${imageSize.value}px` }}>
       {answer.omitted !== '' && <p class="media-notice">This report {answer.omitted}.</p>}
+      {answer.unreadable?.map((run) => (
+        <p class="problem" key={run}>Cannot read the media of run {run}.</p>
+      ))}
       {answer.hasMoreRuns && (
         <p class="media-notice">
           Showing the first {answer.runs.length} visible runs that have media. Hide some to see the others.
@@ -66,7 +69,13 @@ interface SectionProps {
 
 function Section({ section, ids, namesRuns }: SectionProps): JSX.Element {
   // Null follows the newest step of a live run.
-  const [step, setStep] = useState<number | null>(null)
+  const isOwn = (one: string): boolean => one.slice(one.indexOf(':') + 1) === section
+  const chosen = Number.parseInt(view.value.mediaSteps.find(isOwn) ?? '', 10)
+  const step = Number.isNaN(chosen) ? null : chosen
+  const setStep = (next: number | null): void => {
+    const others = view.peek().mediaSteps.filter((one) => !isOwn(one))
+    go({ mediaSteps: next === null ? others : [...others, `${next}:${section}`] })
+  }
   const [page, setPage] = useState(0)
   const { filter } = view.value
   const { answer, error, isLoading } = useMedia(ids, { show: 'section', section, filter, step, page })

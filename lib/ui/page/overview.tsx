@@ -1,5 +1,6 @@
 /** The overview tab: a run's notes, config, results, command and environment. */
 import type { JSX } from 'preact'
+import { OVERVIEW_ROWS_SHOWN } from '../limits.ts'
 import type { FullStatus, RunLine } from '../types.ts'
 import { Card, Facts, ListCard } from './overview/parts.tsx'
 import { Command, Environment, Git, Packages } from './overview/provenance.tsx'
@@ -7,7 +8,7 @@ import { Values } from './overview/values.tsx'
 import { StepText } from './step/axis.tsx'
 import { StepCell, useStepLabels } from './step/labels.tsx'
 import { client } from './store.ts'
-import { count, formatValue, size } from './words.ts'
+import { formatValue, size } from './words.ts'
 
 export function Overview({ run, status }: { run: RunLine; status: FullStatus | null }): JSX.Element {
   if (status === null) return <p class="none">Loading…</p>
@@ -109,7 +110,11 @@ function Files({ run, assets }: { run: string; assets: NonNullable<FullStatus['a
   const labels = useStepLabels(assets.newest.map(({ step }) => ({ run, step })))
   return (
     <ListCard
-      title={assets.count > assets.newest.length ? `Newest files of ${count(assets.count)}` : 'Files'}
+      title={
+        assets.count > assets.newest.length && assets.newest.length >= OVERVIEW_ROWS_SHOWN
+          ? 'Newest files'
+          : 'Files'
+      }
       rows={assets.newest.toReversed()}
       textOf={({ name, type }) => `${name} ${type}`}
       show={(rows) => (

@@ -44,11 +44,18 @@ export interface Scene {
   /** As `axisOf` names it. */
   axis: string
   lines: readonly Line[]
+  /** The values that rewinds have abandoned, if the view shows them. */
+  abandoned: readonly Line[]
+  /** What the chart lacks, such as `1 run without epoch`. */
+  omissions: readonly string[]
   isLog: boolean
   isLogX: boolean
   x: Range
   y: Range
 }
+
+export const drawnLines = ({ lines, abandoned }: Scene): readonly Line[] =>
+  abandoned.length === 0 ? lines : [...lines, ...abandoned]
 
 export interface Gestures {
   zoom(from: number, to: number): void
@@ -135,7 +142,7 @@ export function optionsOf(
             gestures?.zoom(plot.posToVal(left, 'x'), plot.posToVal(left + dragged, 'x'))
         },
       ],
-      draw: [(plot) => paint(plot, scene().lines, uPlot.pxRatio)],
+      draw: [(plot) => paint(plot, drawnLines(scene()), uPlot.pxRatio)],
     },
   }
 }

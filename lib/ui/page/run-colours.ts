@@ -1,5 +1,5 @@
 /** The colour and dash pattern of each run. A component or an effect that reads them follows changes. */
-import { computed, signal } from '@preact/signals'
+import { computed, effect, signal } from '@preact/signals'
 import { fixedStyles } from '../model/core-report.ts'
 import { lineStyles } from '../model/core-workspace.ts'
 import { preference } from './preferences.ts'
@@ -20,20 +20,42 @@ scheme.addEventListener('change', () => {
 const chosen = preference<Record<string, number>>('colours', {})
 /** The styles of the visible runs, which they keep while other runs are shown and hidden. */
 let kept = new Map<string, number>()
+/** The same for reloads and links. It is empty while those would arrive at the same styles anyway. */
+const stored = preference<Record<string, number>>('keptStyles', {})
+let written = stored.peek()
 
-export const styles = computed(() => {
+function stylesAfter(before: ReadonlyMap<string, number>): Map<string, number> {
   const visible = visibleRuns.value.map(({ id }) => id)
-  const all = lineStyles(
+  return lineStyles(
     // The list arrives newest first. Counting from its growing end would change all colours with each part.
     (isLoaded.value ? allRuns.value : allRuns.value.toReversed()).map(({ id }) => id),
     new Set(visible),
     COLOURS.length,
-    kept,
+    before,
     fixedStyles(report.value, new Set(visible), chosen.value, COLOURS.length),
   )
-  if (isLoaded.value) kept = new Map(visible.map((id) => [id, all.get(id)!]))
+}
+
+export const styles = computed(() => {
+  // Another layout has been loaded, which can hold anything.
+  if (stored.value !== written) {
+    written = stored.value
+    kept = new Map(Object.entries(written).filter(([, style]) => Number.isInteger(style) && style >= 0))
+  }
+  const all = stylesAfter(kept)
+  if (isLoaded.value) kept = new Map(visibleRuns.value.map(({ id }) => [id, all.get(id) ?? 0]))
   return all
 })
+
+/** Stores the styles whenever they change. Returns what stops it. */
+export const storeStyles = (): (() => void) =>
+  effect(() => {
+    if (!isLoaded.value) return
+    const [now, fresh] = [styles.value, stylesAfter(new Map())]
+    const isFresh = [...kept.keys()].every((id) => now.get(id) === fresh.get(id))
+    const next = isFresh ? {} : Object.fromEntries(kept)
+    if (JSON.stringify(next) !== JSON.stringify(stored.peek())) stored.value = written = next
+  })
 
 /** Null returns to the automatic colour. */
 export function chooseColour(id: string, at: number | null): void {

@@ -1,12 +1,13 @@
 /** The dialogs of the run menu. */
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { RemovalCheck, RunChange } from '../model/core-manage.ts'
+import { STALE_EDIT, type RemovalCheck, type RunChange } from '../model/core-manage.ts'
 import type { RunLine } from '../types.ts'
 import { Dialog, type DialogProps } from './dialog.tsx'
 import { Icon } from './icon.tsx'
 import { checkRemoval, editRun, removeRun } from './manage.ts'
 import { errorText } from './request.ts'
+import { client } from './store.ts'
 
 function RunDialog({ run, ...props }: DialogProps & { run: RunLine }): JSX.Element {
   const subject = (
@@ -18,10 +19,34 @@ function RunDialog({ run, ...props }: DialogProps & { run: RunLine }): JSX.Eleme
   return <Dialog {...props} subject={subject} />
 }
 
+/**
+ * Saves a text unless someone else has changed it. That text is then shown, and the next save replaces it.
+ */
+function useEdit(
+  run: RunLine,
+  field: 'name' | 'notes',
+): { save: (text: string) => Promise<void>; other: JSX.Element | false } {
+  const [seen, setSeen] = useState(run[field] ?? '')
+  const save = (text: string): Promise<void> =>
+    editRun(run.id, { [field]: text, replaces: seen }).catch(async (error: unknown) => {
+      const status = await client.status(run.id, true).catch(() => null)
+      if (status !== null && errorText(error).includes(STALE_EDIT)) setSeen(status[field] ?? '')
+      throw error
+    })
+  const other = seen !== (run[field] ?? '') && (
+    <p class="warning saved-meanwhile">
+      Saved meanwhile: <bdi>{seen}</bdi>
+    </p>
+  )
+  return { save, other }
+}
+
 export function RenameDialog({ run }: { run: RunLine }): JSX.Element {
   const box = useRef<HTMLInputElement>(null)
+  const { save, other } = useEdit(run, 'name')
   return (
-    <RunDialog title="Rename run" run={run} submit={() => editRun(run.id, { name: box.current!.value })}>
+    <RunDialog title="Rename run" run={run} submit={() => save(box.current!.value)}>
+      {other}
       <label>
         Name
         <input ref={box} defaultValue={run.name} spellcheck={false} />
@@ -33,8 +58,10 @@ export function RenameDialog({ run }: { run: RunLine }): JSX.Element {
 
 export function NotesDialog({ run }: { run: RunLine }): JSX.Element {
   const box = useRef<HTMLTextAreaElement>(null)
+  const { save, other } = useEdit(run, 'notes')
   return (
-    <RunDialog title="Edit notes" run={run} submit={() => editRun(run.id, { notes: box.current!.value })}>
+    <RunDialog title="Edit notes" run={run} submit={() => save(box.current!.value)}>
+      {other}
       <label>
         Notes
         <textarea ref={box} rows={6} defaultValue={run.notes ?? ''} />

@@ -2,13 +2,20 @@
 import type { ArtifactAnswers, ArtifactsAsked, Problem } from '../artifacts/types.ts'
 import { exactXOf, singleSteps, xInBuckets } from '../model/core-exact-x.ts'
 import { decodeMap, decodeSeries, type Sent } from '../model/core-frame.ts'
-import { ConsoleLines } from '../model/core-lines.ts'
+import { ConsoleLines, matching } from '../model/core-lines.ts'
 import { coarsened, stepExtents, withEarlyPart } from '../model/core-log-x.ts'
+import { mediaAnswer, MediaCatalog, type MediaAnswers, type MediaAsked } from '../model/core-media.ts'
 import {
-  mediaAnswer, MediaCatalog, type MediaAnswers, type MediaAsked,
-} from '../model/core-media.ts'
-import {
-  artifactsKey, countsKey, EARLY_SERIES, FACTS, filePart, mapPart, partId, SERIES, seriesKey,
+  ABANDONED_SERIES,
+  artifactsKey,
+  countsKey,
+  EARLY_SERIES,
+  FACTS,
+  filePart,
+  mapPart,
+  partId,
+  SERIES,
+  seriesKey,
   type SavedFacts,
 } from '../model/core-saved.ts'
 import { firstWhere } from '../model/core-progress.ts'
@@ -39,6 +46,7 @@ export function saved(): Client {
   return {
     isSaved: true,
     ...savedMedia(facts),
+    ...savedAbandoned(),
     async artifacts<Show extends keyof ArtifactAnswers>(asked: ArtifactsAsked<Show>) {
       artifacts = (await facts()).artifacts
       const found = artifacts[artifactsKey(asked)] as ArtifactAnswers[Show] | Problem | undefined
@@ -82,9 +90,24 @@ async function seriesIn(part: string): Promise<Map<string, Sent>> {
 }
 
 function logCutOf(kept: Sent, { x, logX, from, to, most }: SeriesAsked): Cut {
-  const cut = cutOf({ ...kept, width: 1 }, from, to, Infinity)
+  // The buckets have different widths, and the one that contains `from` may begin before it.
+  const first = kept.columns.step[kept.columns.lastStep.findIndex((last) => last >= from)] ?? from
+  const cut = cutOf({ ...kept, width: 1 }, Math.min(first, from), to, Infinity)
   if (x !== undefined || logX !== 'step' || kept.width === 1) return cut
   return coarsened(cut.columns, { extentsOf: stepExtents, xMin: 0, most }, Infinity)
+}
+
+function savedAbandoned(): Pick<Client, 'hasAbandoned' | 'abandoned'> {
+  const hasAbandoned = textOf(ABANDONED_SERIES) !== ''
+  const all = once(async () => (hasAbandoned ? decodeSeries(await partOf(ABANDONED_SERIES)).series : []))
+  return {
+    hasAbandoned,
+    async abandoned(run, { metrics, from, to, most }) {
+      const own = (await all()).filter((one) => one.run === run && metrics.includes(one.metric))
+      const cuts = own.map((kept) => ({ ...kept, ...cutOf(kept, from, to, most) }))
+      return { series: cuts.map((one) => ({ ...one, length: one.columns.step.length })), isPart: false }
+    },
+  }
 }
 
 function savedMedia(facts: () => Promise<SavedFacts>): Pick<Client, 'media' | 'assetUrl' | 'assetBytes'> {
@@ -114,7 +137,7 @@ const textOf = (part: string): string => document.getElementById(partId(part))?.
 const bytesOf = (base64: string): Uint8Array<ArrayBuffer> =>
   Uint8Array.from(atob(base64), (one) => one.charCodeAt(0))
 
-function answer({ lines, total }: SavedFacts['lines'][string], asked: LinesAsked): LinesAnswer {
+function answer({ lines, total, progress }: SavedFacts['lines'][string], asked: LinesAsked): LinesAnswer {
   const all = new ConsoleLines()
   for (const line of lines) all.add(line)
   const places = all.find(asked)
@@ -128,6 +151,7 @@ function answer({ lines, total }: SavedFacts['lines'][string], asked: LinesAsked
     first,
     found: places.length,
     total,
+    progress: matching(progress ?? [], asked),
     isPart: false,
     isCut: total > lines.length,
     lines: places.slice(first, first + asked.most).map((place) => lines[place]!),

@@ -8,7 +8,7 @@ import { LINE, type Sent } from '../model/core-frame.ts'
 import type { View } from '../model/core-link.ts'
 import { FIELDS } from '../model/core-series.ts'
 import { loadOfSpan, type Load } from '../model/core-span.ts'
-import type { SeriesAsked } from '../types.ts'
+import type { RunLine, SeriesAsked } from '../types.ts'
 import { chartedRun, client, news, NEWS_MS, outdatedCheck, view } from './store.ts'
 
 /** Charts that come near the screen are asked for before they are on it. */
@@ -31,6 +31,8 @@ export interface Shown {
   earlier?: readonly Sent[]
   /** Of the rank that is looked at. */
   rank: Sent | null
+  /** The abandoned branches of the metric and of its axis, if the view shows them. */
+  abandoned?: readonly Sent[]
   /** True until all rows of the current view have arrived. Updates of live runs do not count. */
   isLoading: boolean
 }
@@ -143,9 +145,11 @@ export class Rows {
       by.length > 0 && asked.from > 0 && !isOnSpan ? await seriesOf(this.ids, by, before, null, fields) : null
     const isAlone = rank !== null && !isMany && !client.isSaved
     const its = isAlone ? await loadCharts(load, this.ids, axes, asked, rank, fields) : null
+    const rewound = lines.filter((run) => now.showsAbandoned && mayHaveAbandoned(run)).map(({ id }) => id)
+    const abandoned = await abandonedOf(rewound, [...new Set([...metrics, ...by])], asked)
     // Somebody has zoomed on meanwhile: the next answer is on its way.
     if (key !== this.#key) return
-    const isPart = answer.isPart || its?.isPart === true || earlier?.isPart === true
+    const isPart = [answer, its, earlier, abandoned].some((one) => one?.isPart)
     if (isPart) this.soon(answer.isLost ? NEWS_MS : PART_MS)
     if (answer.isLost) return
     const of = (name: string | null, all: readonly Sent[]): Sent[] =>
@@ -162,14 +166,30 @@ export class Rows {
         by: of(metricOfAxis(axis), series),
         earlier: of(metricOfAxis(axis), earlier?.series ?? []),
         rank: alone?.length === 0 ? null : alone,
+        abandoned: abandoned.series.filter((one) => [metric, metricOfAxis(axis)].includes(one.metric)),
         isLoading: isPart && shown.peek().isLoading,
       }
     }
   }
 }
 
-const keyOf = ({ x, from, to, span, rank }: View): string =>
-  JSON.stringify([x, from, to, span, rank])
+const keyOf = ({ x, from, to, span, rank, showsAbandoned }: View): string =>
+  JSON.stringify([x, from, to, span, rank, showsAbandoned])
+
+export const mayHaveAbandoned = ({ rewinds, restarts }: RunLine): boolean =>
+  rewinds !== undefined || restarts !== undefined
+
+async function abandonedOf(
+  ids: readonly string[],
+  metrics: readonly string[],
+  { from, to, most }: Asked,
+): Promise<{ series: readonly Sent[]; isPart: boolean }> {
+  // As in `seriesOf`, a failed request is repeated.
+  const ask = (id: string) =>
+    client.abandoned(id, { metrics, from, to, most }).catch(() => ({ series: [], isPart: true }))
+  const answers = await Promise.all(ids.map(ask))
+  return { series: answers.flatMap(({ series }) => series), isPart: answers.some(({ isPart }) => isPart) }
+}
 
 /**
  * One request for each metric that is an axis, and one for the charts by step or time.

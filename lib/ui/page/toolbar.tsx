@@ -5,7 +5,8 @@ import { rolePrefix } from '../../record/role-names.ts'
 import type { View } from '../model/core-link.ts'
 import type { RunLine } from '../types.ts'
 import { LayoutMenu } from './arrange/menus.tsx'
-import { go, view } from './store.ts'
+import { mayHaveAbandoned } from './series.ts'
+import { client, go, view } from './store.ts'
 
 /** Up to this many metrics are offered as the x axis from the start. */
 const EAGER_OPTIONS = 100
@@ -58,7 +59,9 @@ interface ControlsProps {
 }
 
 export function ChartControls({ runs, metrics }: ControlsProps): JSX.Element {
-  const { isLog, ignoresOutliers, from, to, rank, rankRole } = view.value
+  const { isLog, ignoresOutliers, showsAbandoned, groupBy, from, to, rank, rankRole } = view.value
+  const isGrouped = groupBy !== '' && view.value.runs.length !== 1
+  const offersAbandoned = client.hasAbandoned && !isGrouped && runs.some(mayHaveAbandoned)
   return (
     <>
       <AxisSelect runs={runs} metrics={metrics} />
@@ -74,6 +77,16 @@ export function ChartControls({ runs, metrics }: ControlsProps): JSX.Element {
       >
         Ignore outliers
       </button>
+      {offersAbandoned && (
+        <button
+          type="button"
+          title="Draw the values that rewinds and restarts have replaced, in gray"
+          aria-pressed={showsAbandoned}
+          onClick={() => go({ showsAbandoned: !showsAbandoned })}
+        >
+          Abandoned
+        </button>
+      )}
       <button
         type="button"
         disabled={from === null && to === null}

@@ -5,7 +5,7 @@ import { pipeline } from 'node:stream/promises'
 import { gzipSync } from 'node:zlib'
 import { withBucketUrls } from '../../base/bucket-dir.ts'
 import { endsWithin } from '../../base/clock.ts'
-import { messageOf } from '../../base/errors.ts'
+import { isUnavailable, messageOf } from '../../base/errors.ts'
 import { ownFile } from '../../base/package.ts'
 import { NotFetched } from '../../ledger/fetcher.ts'
 import { sourceOf, type Source } from '../../ledger/source.ts'
@@ -14,10 +14,10 @@ import type { ArtifactsAsked } from '../artifacts/types.ts'
 import { BYTES, PAGE } from './asset.ts'
 import { cookieFor, cookieTokens } from './cookies.ts'
 import { routeOf } from '../model/core-base-path.ts'
-import { encodeMap, encodeSeries } from '../model/core-frame.ts'
+import { encodeMap, encodeSeries, type Sent } from '../model/core-frame.ts'
 import { whyNot, writeAccess, type Permission, type Rules } from '../model/core-guard.ts'
 import type { Access, RunManager } from '../model/core-manage.ts'
-import { DEFAULT_FIELDS, FIELDS } from '../model/core-series.ts'
+import { DEFAULT_FIELDS, FIELDS, newColumns } from '../model/core-series.ts'
 import { withSmooth } from '../model/core-smoothing.ts'
 import { LAYOUT_BYTES_MAX, UI_FETCH_MS } from '../limits.ts'
 import { listRoute } from './list-routes.ts'
@@ -73,7 +73,6 @@ export interface ServeOptions {
 
 /** What the page gets for its requests. */
 export class Answers {
-  port = 0
   basePath = '/'
   readonly #data: RunData
   readonly #source: Source
@@ -121,7 +120,7 @@ export class Answers {
     url.pathname = routeOf(url.pathname, this.basePath)
     const given = url.searchParams.get('token')
     const header = (name: string): string => String(headers[name] ?? '')
-    const permission = permissionOf(given === null ? cookieTokens(headers, this.port) : [given], this.#tokens)
+    const permission = permissionOf(given === null ? cookieTokens(headers) : [given], this.#tokens)
     const refusal = whyNot(
       {
         method,
@@ -141,7 +140,7 @@ export class Answers {
       const isThirdParty =
         this.#isEmbedded && header('sec-fetch-site') === 'cross-site' && header('sec-fetch-dest') === 'iframe'
       const cookie = permission !== 'none' && {
-        'set-cookie': cookieFor(given, permission, this.port, isThirdParty),
+        'set-cookie': cookieFor(given, isThirdParty),
       }
       // Only the query changes: the browser alone knows whether its path ends in a slash. See index.html.
       return void response.writeHead(303, { ...this.#headers(), ...cookie, location: '?opened' }).end()
@@ -179,10 +178,7 @@ export class Answers {
     permission: Permission,
   ): Promise<void> {
     const { pathname, searchParams: asked } = url
-    const json = (value: unknown): void =>
-      this.#send(request, response, 'application/json', Buffer.from(JSON.stringify(value)))
-    const binary = (bytes: Uint8Array): void =>
-      this.#send(request, response, 'application/octet-stream', bytes)
+    const { json, binary } = this.#senders(request, response)
     const write = writeAccess(permission, this.#rules)
     const manager = write === 'allowed' ? this.#manager : null
     if (pathname === '/api/set-layout') {
@@ -211,6 +207,17 @@ export class Answers {
     if (pathname === '/api/series') return binary(await this.#series(asked))
     if (pathname === '/api/media') return json(await mediaRoute(this.#data, asked))
     if (pathname === '/api/artifacts') return json(await this.#artifacts.answer(artifactsAsked(asked)))
+    if (pathname === '/api/artifact-file') return this.#artifactFile(request, response, asked)
+    return this.#ofRun(url, request, response, manager)
+  }
+
+  async #ofRun(
+    { pathname, searchParams: asked }: URL,
+    request: IncomingMessage,
+    response: ServerResponse,
+    manager: RunManager | null,
+  ): Promise<void> {
+    const { json, binary } = this.#senders(request, response)
     const id = asked.get('run') ?? ''
     const run = this.#data.find(id)
     if (run === undefined) return this.#say(request, response, 404, `run ${id} not found`)
@@ -224,6 +231,10 @@ export class Answers {
       case '/api/step': {
         const step = Math.max(0, Math.floor(numberOf(asked, 'step', 0)))
         return json(await this.#data.rankValues(run, asked.get('metric') ?? '', step))
+      }
+      case '/api/abandoned': {
+        const { series, isPart } = await this.#data.abandoned(run, seriesAsked(asked))
+        return binary(encodeSeries(series, isPart))
       }
       case '/api/counts':
         return json(await this.#data.counts(run, countsAsked(asked)))
@@ -244,7 +255,22 @@ export class Answers {
   async #series(asked: URLSearchParams): Promise<Uint8Array> {
     const runs = this.#data.findAll(asked.getAll('run'))
     const wanted = seriesAsked(asked)
-    const answers = await Promise.all(runs.map((run) => this.#data.series(run, wanted)))
+    const answers = await Promise.all(
+      runs.map((run) =>
+        this.#data.series(run, wanted).catch((error: unknown) => {
+          // An outage of the bucket is not about one run, and the page asks again.
+          if (error instanceof NotFetched || isUnavailable(error)) throw error
+          const empty = {
+            run: run.id,
+            length: 0,
+            width: 1,
+            columns: newColumns(0),
+            isUnreadable: true as const,
+          }
+          return { series: wanted.metrics.map((metric): Sent => ({ ...empty, metric })), isPart: false }
+        }),
+      ),
+    )
     const series = answers.flatMap((one) => one.series)
     const fields = asked.getAll('field')
     const sent = fields.length === 0 ? DEFAULT_FIELDS : FIELDS.filter((field) => fields.includes(field))
@@ -254,6 +280,33 @@ export class Answers {
       answers.some(({ isPart }) => isPart),
       sent,
     )
+  }
+
+  async #artifactFile(
+    request: IncomingMessage,
+    response: ServerResponse,
+    asked: URLSearchParams,
+  ): Promise<void> {
+    const path = asked.get('path') ?? ''
+    const file = await this.#artifacts.file(asked.get('version') ?? '', path)
+    if ('problem' in file) return this.#say(request, response, 404, file.problem)
+    const { size, pieces } = file
+    try {
+      // Until the first piece has been read, a failure can still be explained.
+      const first = await pieces.next()
+      const name = encodeURIComponent(path.split('/').at(-1) ?? '')
+      response.writeHead(200, {
+        ...this.#headers(ASSET_POLICY),
+        'content-type': BYTES,
+        'content-length': size,
+        'content-disposition': `attachment; filename*=UTF-8''${name}`,
+      })
+      if (request.method === 'HEAD' || first.done === true) return void response.end()
+      response.write(first.value)
+      await pipeline(pieces, response)
+    } finally {
+      await pieces.return(undefined)
+    }
   }
 
   /** Pictures, sounds and pages are shown; all else is only given as a file. */
@@ -281,6 +334,16 @@ export class Answers {
       ...(asset.type === BYTES ? { 'content-disposition': `attachment; filename*=UTF-8''${name}` } : {}),
     })
     await pipeline(createReadStream(asset.path, isPart ? { start, end } : {}), response)
+  }
+
+  #senders(
+    request: IncomingMessage,
+    response: ServerResponse,
+  ): { json: (value: unknown) => void; binary: (bytes: Uint8Array) => void } {
+    return {
+      json: (value) => this.#send(request, response, 'application/json', Buffer.from(JSON.stringify(value))),
+      binary: (bytes) => this.#send(request, response, 'application/octet-stream', bytes),
+    }
   }
 
   #headers(policy = POLICY): Record<string, string> {
@@ -336,6 +399,7 @@ function artifactsAsked(asked: URLSearchParams): ArtifactsAsked {
     of: asked.get('of') ?? '',
     filter: asked.get('filter') ?? '',
     page: numberOf(asked, 'page', 0),
+    sort: asked.get('sort') ?? '',
   }
 }
 
@@ -344,6 +408,8 @@ function countsAsked(asked: URLSearchParams): CountsAsked {
     type: asked.get('type') === 'confusion' ? 'confusion' : 'histogram',
     name: asked.get('name') ?? '',
     since: numberOf(asked, 'since', 0),
+    from: numberOf(asked, 'from', 0),
+    to: numberOf(asked, 'to', Infinity),
   }
 }
 

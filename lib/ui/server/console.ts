@@ -1,14 +1,14 @@
 import type { Block } from '../../query/streams/core-collapse.ts'
 import { ConsoleReader } from '../../reader/console-reader.ts'
-import { UI_LINES_MAX, UI_TAIL_LINES } from '../limits.ts'
+import { PROGRESS_BARS_SHOWN, UI_LINES_MAX, UI_TAIL_LINES } from '../limits.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import { uncoloured } from '../../record/lines.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { rankText } from '../../state/metadata/params.ts'
-import { ConsoleLines } from '../model/core-lines.ts'
+import { ConsoleLines, matching } from '../model/core-lines.ts'
 import type { StepClock } from '../model/core-clock.ts'
 import { firstWhere } from '../model/core-progress.ts'
-import type { LinesAnswer, LinesAsked, PlacedLine } from '../types.ts'
+import type { Line, LinesAnswer, LinesAsked, PlacedLine } from '../types.ts'
 import type { Subscriber } from './run-follower.ts'
 import type { ReachedBy } from './run-reader.ts'
 
@@ -31,6 +31,7 @@ export class RunConsole implements Subscriber {
   readonly #tail: number
   readonly #capacity: number
   #hasEarlier = false
+  #progress: Line[] = []
   /** The lines around a time that `#lines` has dropped, and the time for which the next pass reads them. */
   #excerpt: { time: number; lines: ConsoleLines } | null = null
   #excerptWanted: number | null = null
@@ -72,6 +73,7 @@ export class RunConsole implements Subscriber {
       first: begin, found: places.length, total: lines.length, isPart,
       isCut: this.#lines.isTrimmed, hasEarlier: this.#hasEarlier && !this.#lines.isTrimmed,
       lines: places.slice(begin, begin + most).map(placed),
+      progress: matching(this.#progress, asked).slice(0, PROGRESS_BARS_SHOWN),
     }
   }
 
@@ -91,6 +93,16 @@ export class RunConsole implements Subscriber {
       if (block === 'busy') yield
       else append(this.#lines, block, this.#capacity)
     }
+    // A bar that was open when its rank ended has become a line.
+    const { length } = this.#lines
+    const last = Array.from(
+      { length: Math.min(length, 2 * ranks + 8) },
+      (_, at) => this.#lines.at(length - 1 - at).line,
+    )
+    this.#progress = this.#reading.reader
+      .openLines()
+      .map((block) => ({ ...block, ranks: rankText(block.ranks), line: uncoloured(block.line) }))
+      .filter(({ line }) => line.trim() !== '' && !last.includes(line))
     if (this.#excerptWanted !== null) yield* this.#readExcerpt(this.#excerptWanted)
   }
 

@@ -1,6 +1,7 @@
 import { wallMs } from '../../base/clock.ts'
 import { COUNTS_KEPT_BYTES_MAX, COUNTS_STEPS_MAX, COUNTS_STEPS_MIN } from '../limits.ts'
 import type { Ledger } from '../../ledger/index.ts'
+import { ALL_STEPS, type StepRange } from '../../query/core-ranges.ts'
 import { CountsReader } from '../../query/counts.ts'
 import type { CountsType } from '../../record/index.ts'
 import {
@@ -23,6 +24,11 @@ export class RunCounts implements Subscriber {
   #now = Math.floor(wallMs())
   #accepted = 0
   #isReading = false
+  readonly #steps: StepRange
+
+  constructor(steps = ALL_STEPS) {
+    this.#steps = steps
+  }
 
   answer({ type, name, since }: CountsAsked, isPart: boolean): CountsAnswer {
     const kept = this.#kept[type].get(name)
@@ -45,7 +51,8 @@ export class RunCounts implements Subscriber {
     return found && shownConfusion(step, found.ranks.length, found)
   }
 
-  #touch(name: string, type: CountsType, step: number): true {
+  #touch(name: string, type: CountsType, step: number): boolean {
+    if (step < this.#steps[0] || step > this.#steps[1]) return false
     let kept = this.#kept[type].get(name)
     if (kept === undefined) this.#kept[type].set(name, (kept = new KeptSteps(COUNTS_STEPS_MAX[type])))
     kept.touch(step, this.#now)

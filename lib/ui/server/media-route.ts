@@ -1,5 +1,7 @@
 /** `GET api/media`: one page of the media of one or several runs. */
 import { monotonicMs } from '../../base/clock.ts'
+import { isUnavailable } from '../../base/errors.ts'
+import { NotFetched } from '../../ledger/fetcher.ts'
 import { readStatus } from '../../ledger/run-directory.ts'
 import { mediaAnswer, type MediaAnswer, type MediaAnswers, type MediaAsked } from '../model/core-media.ts'
 import type { MediaCatalog } from '../model/core-media.ts'
@@ -39,15 +41,22 @@ export async function mediaRoute(
   const asked = mediaAsked(query)
   const deadline = monotonicMs() + UI_READ_MS
   let [isPart, hasMoreRuns] = [false, false]
-  for (const run of data.findAll(query.getAll('run'))) {
+  const [runs, unreadable] = [data.findAll(query.getAll('run')), [] as string[]]
+  for (const run of runs) {
     // Every page of charts asks for plots, so it waits for a live run's status rather than read its ledger.
     if (asked.show === 'plots' ? readStatus(run.dir)?.assets === undefined : !mayHaveMedia(run.dir)) continue
-    const { media, ...read } = await data.media(run, Math.max(0, deadline - monotonicMs()))
+    const read = await data.media(run, Math.max(0, deadline - monotonicMs())).catch((error: unknown) => {
+      // One damaged run must not hide the media of the others.
+      if (runs.length === 1 || error instanceof NotFetched || isUnavailable(error)) throw error
+      unreadable.push(run.id)
+    })
+    if (read === undefined) continue
+    const { media } = read
     isPart ||= read.isPart
     if (!media.catalog.hasAny(asked)) continue
     hasMoreRuns = catalogs.size === MEDIA_RUNS_SHOWN
     if (hasMoreRuns) break
     catalogs.set(run.id, media.catalog)
   }
-  return { ...mediaAnswer(catalogs, asked, { hasMoreRuns, omitted: '' }), isPart }
+  return { ...mediaAnswer(catalogs, asked, { hasMoreRuns, omitted: '' }), isPart, unreadable }
 }

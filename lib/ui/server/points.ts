@@ -74,7 +74,7 @@ export function* readWindow(
 }
 
 /** One bucket for each step at which the rank has a point. */
-export function rankBuckets({ members }: History, metric: Metric, order: Order, rank: number): Buckets {
+export function rankBuckets(history: History, metric: Metric, order: Order, rank: number): Buckets {
   const isOwn = order.records.map(({ member }) => member.unpack().origin.rank === rank)
   if (!isOwn.includes(true)) return NO_BUCKETS
   const { length } = order.steps
@@ -95,7 +95,11 @@ export function rankBuckets({ members }: History, metric: Metric, order: Order, 
       break
     }
   }
-  const buckets = rowBuckets(metric, 'mean', own, new Int32Array(length).fill(1), rows)
+  return onAggregatorClock(rowBuckets(metric, 'mean', own, new Int32Array(length).fill(1), rows), history)
+}
+
+/** Changes the times of buckets that are one row each. */
+export function onAggregatorClock(buckets: Buckets, { members }: History): Buckets {
   for (let at = 0; at < buckets.length; at += STRIDE) {
     const { offset } = members.list[buckets[at + AT.firstMember]!]!.clock
     buckets[at + AT.firstTime]! += offset

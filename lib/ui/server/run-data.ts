@@ -1,6 +1,8 @@
 /** What the page may ask of runs: behind the server, and behind a saved page. */
 import { endsWithin, monotonicMs } from '../../base/clock.ts'
-import { SERIES_ASKED_MAX, UI_READ_MS, UI_RUNS_OPEN_MAX, UI_RUN_UNSEEN_MS } from '../limits.ts'
+import {
+  COUNTS_ZOOMS_KEPT, SERIES_ASKED_MAX, UI_READ_MS, UI_RUNS_OPEN_MAX, UI_RUN_UNSEEN_MS,
+} from '../limits.ts'
 import { redactDocument } from '../../record/redaction.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { assetFile, type AssetFile } from './asset.ts'
@@ -16,6 +18,7 @@ import { RunIndex, type RunSource } from './run-index.ts'
 import { RunMedia } from './run-media.ts'
 import { RunReader } from './run-reader.ts'
 import type {
+  AbandonedAsked,
   CountsAnswer,
   CountsAsked,
   FullStatus,
@@ -38,6 +41,8 @@ interface Open {
   /** By the size of their tail, so that no request moves the lines of another viewer. */
   consoles?: Record<number, RunConsole>
   counts?: RunCounts
+  /** By their steps, in the order of their last use. */
+  zoomedCounts?: Map<string, RunCounts>
   media?: RunMedia
 }
 
@@ -102,6 +107,16 @@ export class RunData {
     }
   }
 
+  async abandoned(
+    run: Run,
+    asked: AbandonedAsked,
+    ms = UI_READ_MS,
+  ): Promise<{ series: Sent[]; isPart: boolean }> {
+    const metrics = asked.metrics.slice(0, SERIES_ASKED_MAX)
+    const { cuts, isPart } = await this.#of(run).reader.abandoned({ ...asked, metrics }, ms)
+    return { series: cuts.map((cut) => ({ run: run.id, length: cut.columns.step.length, ...cut })), isPart }
+  }
+
   /** See `RunReader.axisValues`. It waits for all of them. */
   async axisValues(
     run: Run, wanted: ReadonlyMap<string, readonly number[]>, asked: SeriesAsked,
@@ -141,7 +156,15 @@ export class RunData {
   async counts(run: Run, asked: CountsAsked): Promise<CountsAnswer> {
     const open = this.#of(run)
     const counts = (open.counts ??= new RunCounts())
-    return counts.answer(asked, await isPartAfter(UI_READ_MS, open, counts))
+    const whole = counts.answer(asked, await isPartAfter(UI_READ_MS, open, counts))
+    const { from = 0, to = Infinity } = asked
+    if (whole.width === 1 || (from === 0 && to === Infinity)) return whole
+    const [zooms, key] = [(open.zoomedCounts ??= new Map<string, RunCounts>()), `${from} ${to}`]
+    const zoomed = zooms.get(key) ?? new RunCounts([from, to])
+    zooms.delete(key)
+    zooms.set(key, zoomed)
+    for (const old of [...zooms.keys()].slice(0, -COUNTS_ZOOMS_KEPT)) zooms.delete(old)
+    return zoomed.answer(asked, await isPartAfter(UI_READ_MS, open, zoomed))
   }
 
   async lines(run: Run, asked: LinesAsked): Promise<LinesAnswer> {

@@ -18,12 +18,13 @@ import type { Reached } from '../model/core-progress.ts'
 import type { Basis } from '../model/core-rank-map.ts'
 import type { Columns, Cut } from '../model/core-series.ts'
 import { CLOCK_BUCKETS, PRELOADED_BUCKETS, PRELOADED_METRICS_MAX } from '../limits.ts'
+import { AbandonedView } from './abandoned-view.ts'
 import { AxisView } from './axis-view.ts'
 import { isExact, leadOf, ProgressView } from './progress.ts'
 import type { RunFollower } from './run-follower.ts'
 import { RunViews } from './run-views.ts'
 import { StepView } from './step-view.ts'
-import type { RankValue, SeriesAsked } from '../types.ts'
+import type { AbandonedAsked, RankValue, SeriesAsked } from '../types.ts'
 import { ChartView, isOfSystem, MapView, type ChartSpec } from './views.ts'
 
 /** How one chart of a request is answered. */
@@ -184,6 +185,26 @@ export class RunReader {
     for (const name of wanted.keys()) viewOf(name).trim()
     const isKnown = lookUp().every(({ isCurrent }) => isCurrent)
     return { values, isPart: !isKnown && !(await endsWithin(ms, this.#views.update(lookUp))) }
+  }
+
+  /** One cut for each metric and branch. After `ms` it returns what it has, with `isPart`. */
+  async abandoned(
+    { metrics, from, to, most }: AbandonedAsked, ms: number,
+  ): Promise<{ cuts: (Cut & { metric: string; branch: number })[]; isPart: boolean }> {
+    const steps: StepRange = [Math.max(0, Math.floor(from)), Math.floor(to)]
+    const views = (): AbandonedView[] =>
+      metrics
+        .filter((name) => !isOfSystem(name))
+        .map((name) =>
+          this.#views.view(
+            JSON.stringify(['abandoned', name, steps, most]),
+            () => new AbandonedView(name, steps, most),
+          ),
+        )
+    const isDone = await endsWithin(ms, this.#views.update(views))
+    const cuts = views().flatMap(({ name: metric, charts }) =>
+      [...charts].map(([branch, chart]) => ({ metric, branch, ...chart.cut(steps, most) })))
+    return { cuts: cuts.filter(({ columns }) => columns.step.length > 0), isPart: !isDone }
   }
 
   async map(metric: string, basis: Basis): Promise<RankMap> {

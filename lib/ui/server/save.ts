@@ -1,6 +1,7 @@
 /** One file that holds the page and what it shows of some runs: it needs no server. */
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
+import { dirname, resolve } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import {
   SAVED_AXIS_VALUES_MAX, SAVED_BUCKETS_MAX, SAVED_COUNTS_MAX, SAVED_LINES_MAX, SERIES_ASKED_MAX,
@@ -11,12 +12,12 @@ import { redactDocument } from '../../record/redaction.ts'
 import { savedArtifacts } from '../artifacts/save.ts'
 import { encodeMap, encodeSeries, type Sent } from '../model/core-frame.ts'
 import { thinned } from '../model/core-counts.ts'
-import { USUAL, viewOf } from '../model/core-link.ts'
+import { USUAL, viewOf, type View } from '../model/core-link.ts'
 import { earlyPart } from '../model/core-log-x.ts'
 import { shownBy } from '../model/core-rank-map.ts'
 import { NO_REPORT } from '../model/core-report.ts'
 import {
-  countsKey, EARLY_SERIES, FACTS, mapPart, partId, SERIES, type SavedFacts,
+  ABANDONED_SERIES, countsKey, EARLY_SERIES, FACTS, mapPart, partId, SERIES, type SavedFacts,
 } from '../model/core-saved.ts'
 import { linkWithLayout } from '../model/core-views.ts'
 import { RunData } from './run-data.ts'
@@ -46,7 +47,7 @@ export async function savedPage(
     const { media, elements } = await savedMedia(data, source.list(), mediaMb)
     const report = { ...NO_REPORT, savedAt: wallMs() }
     const view = link ?? linkWithLayout({ ...USUAL, runs: isOne ? [only.id] : [...opened] }, { report })
-    const page = pageWith(await partsOf(source, data, media, viewOf(view).x), elements, view)
+    const page = pageWith(await partsOf(source, data, media, viewOf(view)), elements, view)
     return { page, omitted: media.omitted }
   } finally {
     data.close()
@@ -57,7 +58,7 @@ async function partsOf(
   source: RunSource,
   data: RunData,
   media: SavedFacts['media'],
-  chosenAxis: string,
+  { x: chosenAxis, showsAbandoned }: View,
 ): Promise<Map<string, Uint8Array>> {
   let runs = await data.runs(0)
   while (runs.isPart) runs = await data.runs(0)
@@ -102,8 +103,38 @@ async function partsOf(
   }
   parts.set(SERIES, encodeSeries(series, false))
   parts.set(EARLY_SERIES, encodeSeries(early, false))
+  if (showsAbandoned)
+    parts.set(ABANDONED_SERIES, encodeSeries(await abandonedOf(data, all, namesOf, most), false))
+  // A run may have been written to another directory than the one that it is read from.
+  const dirs = [...all, ...Object.values(facts.status)].map(({ dir }) => dirname(dir))
+  const buckets = Object.values(facts.status).flatMap(({ bucket }) => bucket?.url ?? [])
   // Runs that earlier versions stored were not redacted, and a report is made to be passed on.
-  return parts.set(FACTS, Buffer.from(JSON.stringify(redactDocument(facts))))
+  const text = JSON.stringify(redactDocument(facts))
+  return parts.set(FACTS, Buffer.from(withoutPaths(text, [resolve(source.dir), ...dirs, ...buckets])))
+}
+
+/** Makes the paths below these directories relative, also within messages and log lines. */
+function withoutPaths(json: string, dirs: readonly string[]): string {
+  const paths = [...new Set(dirs)].filter((dir) => dir.length > 1).toSorted((a, b) => b.length - a.length)
+  const any = paths.map((dir) => RegExp.escape(JSON.stringify(dir).slice(1, -1))).join('|')
+  return paths.length === 0 ? json : json.replace(new RegExp(`(?:${any})(?![\\w-]|\\.\\w)`, 'g'), '.')
+}
+
+async function abandonedOf(
+  data: RunData,
+  runs: readonly Run[],
+  namesOf: ReadonlyMap<string, readonly string[]>,
+  most: number,
+): Promise<Sent[]> {
+  const found: Sent[] = []
+  for (const run of runs) {
+    const names = namesOf.get(run.id) ?? []
+    for (let from = 0; from < names.length; from += SERIES_ASKED_MAX) {
+      const asked = { metrics: names.slice(from, from + SERIES_ASKED_MAX), from: 0, to: Infinity, most }
+      found.push(...(await data.abandoned(run, asked, Infinity)).series)
+    }
+  }
+  return found
 }
 
 type Run = Parameters<RunData['status']>[0]
@@ -169,11 +200,14 @@ async function countsOf(
   return found
 }
 
-async function lastLines(data: RunData, run: Run): Promise<Pick<LinesAnswer, 'lines' | 'total'>> {
+async function lastLines(
+  data: RunData,
+  run: Run,
+): Promise<Pick<LinesAnswer, 'lines' | 'total' | 'progress'>> {
   for (;;) {
     const asked = { text: '', rank: null, first: null, step: null, most: SAVED_LINES_MAX }
-    const { lines, total, isPart } = await data.lines(run, asked)
-    if (!isPart) return { lines, total }
+    const { lines, total, progress, isPart } = await data.lines(run, asked)
+    if (!isPart) return { lines, total, progress }
   }
 }
 

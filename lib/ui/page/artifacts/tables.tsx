@@ -2,15 +2,45 @@
 import type { ComponentChildren, JSX } from 'preact'
 import { ABANDONED_TAG, isAbandoned } from '../../../artifact/core-names.ts'
 import { ARTIFACT_ROWS_SHOWN } from '../../limits.ts'
-import type { Change, Paged, VersionRow } from '../../artifacts/types.ts'
+import type {
+  Change,
+  Paged,
+  VersionColumn,
+  VersionRow,
+  Versions as VersionTable,
+} from '../../artifacts/types.ts'
 import { numberText } from '../../model/core-axis.ts'
-import { inSight } from '../../model/core-list.ts'
+import { distinctFormat } from '../../model/core-units.ts'
 import { StepCell, useStepLabels } from '../step/labels.tsx'
 import { client, go, view } from '../store.ts'
-import { brief, count, dateTime, size } from '../words.ts'
+import { count, dateTime, size } from '../words.ts'
 import { ArtifactLink, RunLink, stepOfVersion } from './links.tsx'
 
-export type Column<Row> = [title: string, cell: (row: Row) => ComponentChildren, style?: 'number' | 'short']
+export type Column<Row> = [
+  title: string, cell: (row: Row) => ComponentChildren, style?: 'number' | 'short',
+  /** The order after a first click on its header, as in `View.versionSort`. */
+  sort?: string,
+]
+
+function Header<Row>({ column: [title, , style, first] }: { column: Column<Row> }): JSX.Element {
+  // A report has only the first page.
+  if (first === undefined || client.isSaved) return <th class={style}>{title}</th>
+  const now = view.value.versionSort
+  const reversed = first.startsWith('-') ? first.slice(1) : `-${first}`
+  const order = ![first, reversed].includes(now)
+    ? undefined
+    : now.startsWith('-')
+      ? 'descending'
+      : 'ascending'
+  const sort = (): void => go({ versionSort: now === first ? reversed : first, page: 0 })
+  return (
+    <th class={style} aria-sort={order}>
+      <button type="button" class="sort" onClick={sort}>
+        {title}{order && <span aria-hidden="true">{order === 'ascending' ? ' ↑' : ' ↓'}</span>}
+      </button>
+    </th>
+  )
+}
 
 export function Table<Row>({ rows, columns }: { rows: Row[]; columns: Column<Row>[] }): JSX.Element {
   if (rows.length === 0) {
@@ -20,7 +50,7 @@ export function Table<Row>({ rows, columns }: { rows: Row[]; columns: Column<Row
     <div class="scrolls">
       <table class="table">
         <thead>
-          <tr>{columns.map(([title, , style], i) => <th key={i} class={style}>{title}</th>)}</tr>
+          <tr>{columns.map((column, i) => <Header key={i} column={column} />)}</tr>
         </thead>
         <tbody>
           {rows.map((row, at) => (
@@ -74,8 +104,30 @@ export const Labels = ({ aliases, tags, missing }: VersionRow): JSX.Element => (
   </span>
 )
 
-export function Versions({ title, versions }: { title: string; versions: Paged<VersionRow> }): JSX.Element {
-  const names = inSight(new Set(versions.rows.flatMap(({ metrics }) => Object.keys(metrics))))
+type Listed = VersionTable['rows'][number]
+
+function metricColumn({ name, goal }: VersionColumn, rows: readonly Listed[]): Column<Listed> {
+  const valueOf = ({ metrics }: Listed): number | null =>
+    Object.hasOwn(metrics, name) ? (metrics[name] ?? NaN) : null
+  const format = distinctFormat([rows.flatMap((row) => valueOf(row) ?? [])], [0, 0], name)
+  const label = `${goal === 'min' ? 'Lowest' : 'Highest'} of these versions`
+  const cell = (row: Listed, value = valueOf(row)): ComponentChildren =>
+    value === null ? (
+      '–'
+    ) : (
+      <span title={String(value)}>
+        {row.bestIn.includes(name) && (
+          <span class="star" role="img" title={label} aria-label={label}>
+            {'★ '}
+          </span>
+        )}
+        {format(value, name)}
+      </span>
+    )
+  return [name, cell, 'number', `${goal === 'min' ? '' : '-'}metric:${name}`]
+}
+
+export function Versions({ title, versions }: { title: string; versions: VersionTable }): JSX.Element {
   const labels = useStepLabels(versions.rows.map(stepOfVersion))
   // A version records the metrics of its step, which may include the exact value of the axis.
   const stepCell = (row: VersionRow): JSX.Element => {
@@ -83,17 +135,18 @@ export function Versions({ title, versions }: { title: string; versions: Paged<V
     return <StepCell labels={labels} of={stepOfVersion(row)} text={x === undefined ? x : numberText(x)} />
   }
   const byProject: Column<VersionRow>[] = [['project', ({ project }) => project, 'short']]
-  const columns: Column<VersionRow>[] = [
+  const columns: Column<Listed>[] = [
     ['version', ({ id }) => <ArtifactLink to={id} />, 'short'],
     ...new Set(versions.rows.map(({ project }) => project)).size > 1 ? byProject : [],
     ['aliases and tags', (row) => <Labels {...row} />],
     ['run', ({ run }) => <RunLink run={run} />, 'short'],
-    ['created', ({ at }) => dateTime(at), 'short'],
-    [labels.name ?? 'step', stepCell, 'number'],
-    ...names.filter((name) => name !== labels.name).map((name): Column<VersionRow> =>
-      [name, ({ metrics }) => brief(Object.hasOwn(metrics, name) ? metrics[name] : null), 'number']),
+    ['created', ({ at }) => dateTime(at), 'short', '-at'],
+    [labels.name ?? 'step', stepCell, 'number', '-step'],
+    ...versions.columns
+      .filter(({ name }) => name !== labels.name)
+      .map((one) => metricColumn(one, versions.rows)),
     ['files', ({ files }) => count(files), 'number'],
-    ['size', ({ bytes }) => size(bytes), 'number'],
+    ['size', ({ bytes }) => size(bytes), 'number', '-bytes'],
   ]
   return (
     <Section title={title} note={<Pager {...versions} />}>

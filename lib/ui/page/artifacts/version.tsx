@@ -4,8 +4,8 @@ import { commandLine } from '../../../record/command-line.ts'
 import type { FileRow, VersionDetails } from '../../artifacts/types.ts'
 import { inSight } from '../../model/core-list.ts'
 import { RunStepText } from '../step/labels.tsx'
-import { view } from '../store.ts'
-import { brief, dateTime, size } from '../words.ts'
+import { client, dir, view } from '../store.ts'
+import { dateTime, size } from '../words.ts'
 import { Lineage } from './lineage.tsx'
 import { RunLink, stepOfVersion } from './links.tsx'
 import { History, Labels, Pager, Section, Table, type Column } from './tables.tsx'
@@ -15,8 +15,23 @@ const DIGEST_CHARS = 12
 const digestOf = (sha256: string | null): JSX.Element | string =>
   sha256 === null ? '–' : <code title={sha256}>{sha256.slice(0, DIGEST_CHARS)}</code>
 
-const FILES: Column<FileRow>[] = [
-  ['path', ({ path, uri }) => <>{path}{uri !== undefined && <small> → {uri}</small>}</>],
+function pathCell(version: string, { path, uri }: FileRow): JSX.Element {
+  if (uri !== undefined || client.isSaved)
+    return (
+      <>
+        {path}
+        {uri !== undefined && <small> → {uri}</small>}
+      </>
+    )
+  return (
+    <a href={`api/artifact-file?${new URLSearchParams({ version, path })}`} title="Download" download>
+      {path}
+    </a>
+  )
+}
+
+const filesOf = (version: string): Column<FileRow>[] => [
+  ['path', (file) => pathCell(version, file)],
   ['sha256', ({ sha256 }) => digestOf(sha256), 'short'],
   ['rank', ({ rank }) => rank, 'number'],
   ['size', (file) => file.size === null ? '–' : size(file.size), 'number'],
@@ -26,6 +41,7 @@ export function VersionPage(version: VersionDetails): JSX.Element {
   const { id, type, run, step, at, bytes, digest, metrics, metadata, listed, lineage, history } = version
   const noted = Object.entries(metadata)
     .map(([key, value]) => [key, typeof value === 'string' ? value : JSON.stringify(value)])
+  const place = dir.value === '' ? [] : ['--dir', dir.value]
   return (
     <>
       <p class="summary"><b>{id}</b> <Labels {...version} /></p>
@@ -35,12 +51,17 @@ export function VersionPage(version: VersionDetails): JSX.Element {
         {` · project ${version.project}`}
         {!version.metricsVerified && ' · metrics from an earlier release, possibly of a later step'}
       </p>
-      <code class="command">{commandLine(['rankzero', 'artifacts', 'get', id, '--out', 'DIR'])}</code>
+      <code class="command">
+        {commandLine(['rankzero', 'artifacts', 'get', id, '--out', 'DIR', ...place])}
+      </code>
       {view.value.filter === '' && (
         <>
           <Lineage {...lineage} key={id} />
           <div class="beside">
-            <Values title="Metrics" rows={inSight(Object.keys(metrics)).map((m) => [m, brief(metrics[m])])} />
+            <Values
+              title="Metrics"
+              rows={inSight(Object.keys(metrics)).map((m) => [m, String(metrics[m])])}
+            />
             <Values title="Metadata" rows={noted} />
           </div>
           <History {...history} />
@@ -48,7 +69,7 @@ export function VersionPage(version: VersionDetails): JSX.Element {
       )}
       {'problem' in listed ? <Section title="Files"><p class="problem">{listed.problem}</p></Section> : (
         <Section title="Files" note={<Pager {...listed} />}>
-          <Table rows={listed.rows} columns={FILES} />
+          <Table rows={listed.rows} columns={filesOf(id)} />
         </Section>
       )}
     </>

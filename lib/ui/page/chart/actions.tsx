@@ -46,6 +46,12 @@ export function Actions(props: Props): JSX.Element {
         </button>
       )}
       <Menu label={`Options for ${name}`}>
+        <button type="button" disabled={isDisabled} onClick={opening(<FigureDialog scene={scene} />)}>
+          <Icon name="download" /> Download SVG…
+        </button>
+        <Downloads name={title} isDisabled={isDisabled} png={() => pngOf(scene)} csv={() => csvOf(scene)} />
+        <CsvHint scene={scene} />
+        <hr />
         {!isCombined && <MetricPicker name={name} />}
         <OwnAxis name={name} />
         <label>
@@ -60,12 +66,6 @@ export function Actions(props: Props): JSX.Element {
         <Toggle name={name} option="isRaw" label="Never smooth" />
         <YRange metric={name} isLog={isLog} />
         {!isExpanded && <ChartItems name={name} />}
-        <hr />
-        <button type="button" disabled={isDisabled} onClick={opening(<FigureDialog scene={scene} />)}>
-          <Icon name="download" /> Download SVG…
-        </button>
-        <Downloads name={title} isDisabled={isDisabled} png={() => pngOf(scene)} csv={() => csvOf(scene)} />
-        <CsvHint scene={scene} />
       </Menu>
       {isExpanded && (
         <button type="button" class="icon" title="Close" aria-label="Close" onClick={toggleExpanded}>

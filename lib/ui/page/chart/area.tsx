@@ -9,7 +9,7 @@ import { gapOf } from '../../model/core-step.ts'
 import { stepsWithin } from '../curves.ts'
 import { cursorOf, Drawing, type Drawn } from '../drawing.ts'
 import { highlightedRun, pointedRun } from '../highlight.ts'
-import { DRAG_MIN_PX, type Scene } from '../plot.ts'
+import { DRAG_MIN_PX, drawnLines, type Scene } from '../plot.ts'
 import { inspect } from '../step/panel.tsx'
 import { go, view } from '../store.ts'
 import { type Line, RANK_LINE } from './lines.ts'
@@ -116,7 +116,7 @@ export function PlotArea({ scene, isLoading }: { scene: Scene; isLoading: boolea
     isByKey.value = true
     point(next)
   }
-  const isEmpty = scene.lines.every(({ xs }) => xs.length === 0)
+  const isEmpty = drawnLines(scene).every(({ xs }) => xs.length === 0)
   return (
     <div class="plot-area">
       <div
@@ -153,7 +153,7 @@ function Overlay({
   const x = drawn && cursorOf(drawn.scene.axis).value
   if (drawn === null || x === null || (drawn.scene.isLogX && x <= 0)) return null
   const { plot, scene } = drawn
-  const near = readingOf(scene.lines, pointer.value)
+  const near = readingOf(drawnLines(scene), pointer.value)
   const { left, top, width, height } = plot.over.style
   return (
     <>
@@ -229,7 +229,7 @@ function Highlight({ drawn, line }: { drawn: Drawn; line: Line }): JSX.Element {
 function Marks({ drawn, near }: { drawn: Drawn; near: Reading }): JSX.Element {
   const { plot, scene } = drawn
   const { line } = near
-  const marked = scene.lines.length > MARKED_MAX ? [near] : readingsAt(scene.lines, near, scene.axis)
+  const marked = scene.lines.length > MARKED_MAX ? [near] : readingsAt(drawnLines(scene), near, scene.axis)
   return (
     <>
       {scene.lines.length > 1 && <Highlight drawn={drawn} line={line} />}

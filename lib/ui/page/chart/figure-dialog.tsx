@@ -7,7 +7,7 @@ import { evenTicks, logTicks, type Range } from '../../model/core-scale.ts'
 import { isInBytes, tickLabels } from '../../model/core-units.ts'
 import { Dialog } from '../dialog.tsx'
 import { download } from '../download.ts'
-import { xLabels, type Scene } from '../plot.ts'
+import { drawnLines, xLabels, type Scene } from '../plot.ts'
 import { COLOURS, onWhite } from '../words.ts'
 import { RANK_LINE } from './lines.ts'
 import { labelOf } from './png.ts'
@@ -38,7 +38,7 @@ function figureOf(scene: Scene, [title = '', xLabel = '', yLabel = '', ...labels
     note: [...(smoothing > 0 ? [`smoothing ${smoothing}`] : []), ...notes].join(' · '),
     x: { label: xLabel, ...axisOf(scene.x, scene.isLogX, 1, xTexts) },
     y: { label: yLabel, ...axisOf(scene.y, scene.isLog, isInBytes(metric) ? 1024 : 1, yTexts) },
-    lines: scene.lines.map((line, at) => ({
+    lines: drawnLines(scene).map((line, at) => ({
       ...line,
       label: labels[at] ?? '',
       colour: onWhite(line.colour) ?? COLOURS[line.id === RANK_LINE ? 1 : 0] ?? '',
@@ -49,7 +49,7 @@ function figureOf(scene: Scene, [title = '', xLabel = '', yLabel = '', ...labels
 
 export function FigureDialog({ scene }: { scene: Scene }): JSX.Element {
   const xLabel = metricOfAxis(scene.axis) ?? (scene.axis === 'time' ? 'Time (s)' : 'Step')
-  const labels = scene.lines.map((line) => labelOf(line, scene))
+  const labels = drawnLines(scene).map((line) => labelOf(line, scene))
   const [texts, setTexts] = useState([scene.title, xLabel, scene.metric || 'Value', ...labels])
   const names = ['Title', 'X axis', 'Y axis', ...labels.map((_, at) => `Line ${at + 1}`)]
   const svg = svgOf(figureOf(scene, texts))

@@ -11,6 +11,9 @@ import { ofGroup, ofRun, type LineData } from './line-data.ts'
 /** The ID of the line of one rank. No run directory has this name. */
 export const RANK_LINE = '/rank'
 
+/** … and of the lines of abandoned values. */
+export const ABANDONED_LINE = '/abandoned'
+
 export interface ChartGroup {
   label: string
   shortLabel: string
@@ -91,4 +94,18 @@ export function linesOf(metric: string, { runs: all, rank, axis }: Curves, looks
     const key = `${look.id} ${metric}`
     return [{ ...look, key, metric, colour, ...data, restarts: gaps.map(([, to]) => to), marks }]
   })
+}
+
+export function abandonedLines(metric: string, { abandoned = [] }: Curves, namesRuns: boolean): Line[] {
+  return abandoned.map((curve, at) => ({
+    id: ABANDONED_LINE,
+    key: `${ABANDONED_LINE} ${metric} ${at}`,
+    name: namesRuns ? `abandoned: ${labelOfRun(curve.run)}` : 'abandoned',
+    metric,
+    colour: styleOf('--dim'),
+    dash: [],
+    ...ofRun(curve),
+    restarts: [],
+    marks: [],
+  }))
 }

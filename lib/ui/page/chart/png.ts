@@ -2,7 +2,7 @@
 import uPlot from 'uplot'
 import { greatest } from '../../../base/extremes.ts'
 import { metricOfAxis } from '../../model/core-axis.ts'
-import { dataOf, optionsOf, type Scene } from '../plot.ts'
+import { dataOf, drawnLines, optionsOf, type Scene } from '../plot.ts'
 import { styleOf, type Line } from './lines.ts'
 import { notesOf } from './scene.ts'
 
@@ -21,10 +21,10 @@ export async function pngOf(scene: Scene): Promise<Blob> {
   const canvas = document.createElement('canvas')
   const ctx = canvas.getContext('2d')!
   ctx.font = LEGEND_FONT
-  const widest = greatest(scene.lines.map((line) => ctx.measureText(labelOf(line, scene)).width))
+  const widest = greatest(drawnLines(scene).map((line) => ctx.measureText(labelOf(line, scene)).width))
   const columns = Math.max(2, Math.floor(INNER / (widest + SWATCH + MARGIN)))
   const legendTop = TITLE_HEIGHT + PLOT_HEIGHT + 2 * ROW_HEIGHT
-  const height = legendTop + Math.ceil(scene.lines.length / columns) * ROW_HEIGHT + MARGIN / 2
+  const height = legendTop + Math.ceil(drawnLines(scene).length / columns) * ROW_HEIGHT + MARGIN / 2
   canvas.width = Math.floor(WIDTH * uPlot.pxRatio)
   canvas.height = Math.floor(height * uPlot.pxRatio)
   ctx.scale(uPlot.pxRatio, uPlot.pxRatio)
@@ -37,7 +37,7 @@ export async function pngOf(scene: Scene): Promise<Blob> {
   ctx.font = '600 18px system-ui'
   ctx.fillText(scene.title, MARGIN, TITLE_HEIGHT / 2 - 4, INNER)
   ctx.font = LEGEND_FONT
-  for (const [at, line] of scene.lines.entries()) {
+  for (const [at, line] of drawnLines(scene).entries()) {
     const [left, top] = [((at % columns) * INNER) / columns, Math.floor(at / columns) * ROW_HEIGHT]
     paintEntry(ctx, line, labelOf(line, scene), MARGIN + left, legendTop + top, INNER / columns)
   }

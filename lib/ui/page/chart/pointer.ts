@@ -3,7 +3,8 @@ import { least } from '../../../base/extremes.ts'
 import { type Hit, hitsOf, type Projection } from '../../model/core-pointer.ts'
 import { hasExactSteps, placeOf } from '../curves.ts'
 import type { Drawn } from '../drawing.ts'
-import type { Line } from './lines.ts'
+import { drawnLines } from '../plot.ts'
+import { ABANDONED_LINE, type Line } from './lines.ts'
 import { topOf } from './paint.ts'
 
 /** There are more buckets than pixels, so the mouse also reaches those within this distance (CSS pixels). */
@@ -27,7 +28,8 @@ export interface Reading {
 }
 
 /** Whether the line's points are steps of one run, which the step panel can show. */
-export const canInspect = ({ group, metric }: Line): boolean => group === null && hasExactSteps(metric)
+export const canInspect = ({ id, group, metric }: Line): boolean =>
+  group === null && id !== ABANDONED_LINE && hasExactSteps(metric)
 
 const pointerAt = ({ line, at }: Reading): Pointer => ({ line: line.key, at, x: line.xs[at]! })
 
@@ -53,8 +55,8 @@ export function pointerNear({ plot, scene }: Drawn, left: number, top: number): 
   }
   let best: (Reading & Hit) | null = null
   // The end of a short run may be the nearest point, but it is at another x.
-  const reaching = scene.lines.filter((line) => isDrawnWithin(line, from!, to!))
-  for (const line of reaching.length > 0 ? reaching : scene.lines) {
+  const reaching = drawnLines(scene).filter((line) => isDrawnWithin(line, from!, to!))
+  for (const line of reaching.length > 0 ? reaching : drawnLines(scene)) {
     const { xs, group, curves } = line
     if (xs.length === 0) continue
     const nearest = xs[nearestPlace(xs, x!)]!
@@ -88,16 +90,25 @@ export function readingsAt(lines: readonly Line[], near: Reading, axis: string):
     return [{ line, at: x >= firstSteps[before]! && x <= lastSteps[before]! ? before : nearestPlace(xs, x) }]
   })
   // NaN comes first: it is what the reader must not miss.
-  const height = ({ line, at }: Reading): number => (Number.isNaN(line.ys[at]) ? Infinity : line.ys[at]!)
+  const height = (one: Reading): number => (Number.isNaN(one.line.ys[one.at]) ? Infinity : heightAt(one, x))
   return readings.sort((a, b) => height(b) - height(a) || 0)
+}
+
+/** Where a line passes `x`. Its nearest point may be far away, and in another order than the lines. */
+function heightAt({ line: { xs, ys }, at }: Reading, x: number): number {
+  const [ownX = x, own = NaN] = [xs[at], ys[at]]
+  const other = at + Math.sign(x - ownX)
+  const height = own + (((ys[other] ?? NaN) - own) * (x - ownX)) / ((xs[other] ?? NaN) - ownX)
+  return Number.isFinite(height) ? height : own
 }
 
 /** Where a key moves the pointer; undefined if it is no key for that. */
 export function pointerAfter(
   key: string,
-  { lines, axis }: Drawn['scene'],
+  scene: Drawn['scene'],
   pointer: Pointer | null,
 ): Pointer | undefined {
+  const [lines, { axis }] = [drawnLines(scene), scene]
   const drawn = lines.filter(({ xs }) => xs.length > 0)
   if (drawn.length === 0) return undefined
   const longest = drawn.reduce((most, line) => (line.xs.at(-1)! > most.xs.at(-1)! ? line : most))

@@ -1,6 +1,7 @@
 /** Turns the rows of a chart's metrics and the view's settings into what the chart draws. */
 import { useMemo } from 'preact/hooks'
 import { least } from '../../../base/extremes.ts'
+import { metricOfAxis } from '../../model/core-axis.ts'
 import type { ChartOptions, Span } from '../../model/core-chart-options.ts'
 import { fencesOf } from '../../model/core-outliers.ts'
 import { fitRange, limitsError, type Range } from '../../model/core-scale.ts'
@@ -9,9 +10,17 @@ import { extentOf, xRangeOf, type Scene } from '../plot.ts'
 import { isDark, styleOfGroup } from '../run-colours.ts'
 import type { Rows, Shown } from '../series.ts'
 import { view } from '../store.ts'
-import { formatValue } from '../words.ts'
+import { count, formatValue } from '../words.ts'
 import { smoothedLine } from './line-data.ts'
-import { linesOf, looksOf, RANK_LINE, type ChartGroup, type Line, type Look } from './lines.ts'
+import {
+  abandonedLines,
+  linesOf,
+  looksOf,
+  RANK_LINE,
+  type ChartGroup,
+  type Line,
+  type Look,
+} from './lines.ts'
 import { optionsFor } from './options.ts'
 
 /** One for each of OVERLAY_METRICS_MAX metrics, in pixels. */
@@ -41,8 +50,15 @@ export function useScene(
       ),
     [curves, key],
   )
+  const abandoned = useMemo(
+    () =>
+      groups?.length
+        ? []
+        : metrics.flatMap((one, at) => abandonedLines(one, curves[at]!, rows.ids.length > 1)),
+    [curves, key],
+  )
   const { axis } = curves.find(({ runs }) => runs.length > 0) ?? curves[0]!
-  const linear = xRangeOf(rawLines, axis, { from, to, span })
+  const linear = xRangeOf([...rawLines, ...abandoned], axis, { from, to, span })
   const x = isLogX ? positive(linear, rawLines) : linear
   const factor = isRaw ? 0 : smooth
   const lines = useMemo(
@@ -58,14 +74,38 @@ export function useScene(
       metrics,
       axis,
       lines,
+      abandoned,
+      omissions: omissionsOf(shown, axis),
       isLog,
       isLogX,
-      ...yScaleOf(lines, { ...options, isLog }, ignoresOutliers),
+      ...yScaleOf([...lines, ...abandoned], { ...options, isLog }, ignoresOutliers),
       metric: hasOneUnit ? metrics[0]! : '',
       smoothing: factor,
       x,
     }
   }, [name, lines, isLog, from, to, min, max, smooth, ignoresOutliers])
+}
+
+/** A run without a line must not be taken for one that lacks the metric. */
+function omissionsOf(shown: readonly Shown[], axis: string): string[] {
+  const x = metricOfAxis(axis)
+  const sent = shown.flatMap(({ runs }) => runs)
+  const axes = shown.flatMap(({ by, earlier = [] }) => [...by, ...earlier]).filter(({ length }) => length > 0)
+  const withAxis = new Set(axes.map(({ run }) => run))
+  const note = (some: typeof sent, what: string): string[] => {
+    const { size } = new Set(some.map(({ run }) => run))
+    return size === 0 ? [] : [`${count(size)} ${size === 1 ? 'run' : 'runs'} ${what}`]
+  }
+  return [
+    ...note(
+      sent.filter(({ isUnreadable }) => isUnreadable),
+      'cannot be read',
+    ),
+    ...note(
+      sent.filter(({ run, length }) => x !== null && length > 0 && !withAxis.has(run)),
+      `without ${x}`,
+    ),
+  ]
 }
 
 function positive([from, to]: Range, lines: readonly Line[]): Range {
@@ -110,11 +150,12 @@ function looksOfMetric(looks: readonly Look[], at: number): Look[] {
 }
 
 /** Options are stored, so a chart has to say when they hide or change data. */
-export function notesOf({ name, isLog, isLogX, lines, hidesOutliers }: Scene): string[] {
+export function notesOf({ name, isLog, isLogX, lines, hidesOutliers, omissions }: Scene): string[] {
   const options = optionsFor(name)
   const isFixed = (options.min ?? options.max) !== undefined && limitsError(options, isLog) === ''
   const hides = isLog && lines.some(({ ys, raw }) => (raw ?? ys).some((value) => value <= 0))
   return [
+    ...omissions,
     options.x !== undefined && `x: ${options.x}`,
     isLog && 'log',
     isLogX && 'log x',

@@ -1,12 +1,12 @@
 /** The values at the pointer: those of one step, or the summary of a step range, labeled as such. */
 import type { JSX } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
-import { axisText, isDeclared, metricOfAxis } from '../../model/core-axis.ts'
+import { axisText, isDeclared, metricOfAxis, numberText } from '../../model/core-axis.ts'
 import { readoutAt } from '../../model/core-readout.ts'
-import { distinctFormat } from '../../model/core-units.ts'
+import { distinctFormat, timeLabels } from '../../model/core-units.ts'
 import { hasExactSteps } from '../curves.ts'
 import type { Drawn } from '../drawing.ts'
-import type { Scene } from '../plot.ts'
+import { drawnLines, type Scene } from '../plot.ts'
 import { labelWithin } from '../run-name.tsx'
 import { count, formatDuration, formatValue } from '../words.ts'
 import type { Line } from './lines.ts'
@@ -27,8 +27,11 @@ const stepText = (reading: Reading): string => [...new Set(stepsOf(reading))].ma
 /** Null unless the line is one run on the axis of a metric. */
 const xTextOf = (reading: Reading): string | null =>
   axisText(reading.line.curves[0]?.axis, ...stepsOf(reading))
-const positionOf = (reading: Reading, axis: string | null): string =>
-  (axis === null ? null : xTextOf(reading)) ?? stepText(reading)
+const xOf = ({ line, at }: Reading): number => line.xs[at] ?? NaN
+/** On the axis of a metric or of the time. */
+const positionOf = (reading: Reading, axis: string): string =>
+  axis === 'time' ? timeText(xOf(reading)) : (xTextOf(reading) ?? numberText(xOf(reading)))
+const timeText = (seconds: number): string => timeLabels([seconds])[0] || formatDuration(1000 * seconds)
 const isRange = ({ line: { group, curves, firstSteps, lastSteps }, at }: Reading): boolean =>
   group === null ? curves[0]!.columns.rows[at]! > 1 : lastSteps[at]! > firstSteps[at]!
 
@@ -41,7 +44,7 @@ interface Layout {
   hasRange: boolean
   hasSmooth: boolean
   hasSteps: boolean
-  /** The declared axis, whose values replace the steps. */
+  /** The chart's axis, if it is not the step and some values are from another x than the heading's. */
   axis: string | null
 }
 
@@ -55,20 +58,19 @@ export function Tooltip({ drawn, near }: { drawn: Drawn; near: Reading }): JSX.E
     addEventListener('scroll', move, true)
     return () => removeEventListener('scroll', move, true)
   })
-  const all = readingsAt(scene.lines, near, scene.axis)
+  const all = readingsAt(drawnLines(scene), near, scene.axis)
   const first = Math.max(0, Math.min(all.indexOf(near) - ROWS_MAX / 2, all.length - ROWS_MAX))
   const shown = all.slice(first, first + ROWS_MAX)
   const below = all.length - first - shown.length
   const isGrouped = near.line.group !== null
-  const axis = isDeclared(scene.axis) ? metricOfAxis(scene.axis) : null
   const layout: Layout = {
-    axis,
+    axis: scene.axis !== 'step' && shown.some((one) => xOf(one) !== x) ? scene.axis : null,
     format: distinctFormat([shown.map(valueOf), shown.map(drawnValueOf)], scene.y, scene.metric),
     hasMetric: scene.metrics.length > 1,
     hasName: scene.metrics.length === 1 || scene.lines.some(({ id }) => id !== near.line.id),
     hasRange: !isGrouped && shown.some(isRange),
     hasSmooth: !isGrouped && near.line.raw !== null,
-    hasSteps: shown.some((one) => positionOf(one, axis) !== positionOf(near, axis)),
+    hasSteps: !isDeclared(scene.axis) && shown.some((one) => stepText(one) !== stepText(near)),
   }
   return (
     <div ref={box} class="tooltip" role="tooltip">
@@ -129,7 +131,9 @@ function Heading({ near, scene: { axis } }: { near: Reading; scene: Scene }): JS
   }
   const steps = `${hasExactSteps(line.metric) ? '' : '≈ '}${stepText(near)}`
   const isRough = line.curves.some(({ approximate }) => (hasSteps ? approximate?.has(at) : approximate?.size))
-  const value = by === null ? formatDuration(1000 * x) : formatValue(x, by)
+  // Without a step, the x alone identifies the values, so it has all its digits.
+  const short = by === null ? formatDuration(1000 * x) : formatValue(x, by)
+  const value = hasSteps ? short : positionOf(near, axis)
   const xText = `${by ?? 'time'} ${isRough && !(hasSteps && isSummary) ? '≈ ' : ''}${value}`
   return (
     <p class="tooltip-head">
@@ -147,15 +151,16 @@ const drawnValueOf = ({ line, at }: Reading): number => line.ys[at] ?? NaN
 
 function Head(props: { layout: Layout; isGrouped: boolean; isSmooth: boolean }): JSX.Element | null {
   const { layout, isGrouped, isSmooth } = props
-  const { hasMetric, hasName, hasRange, hasSmooth, hasSteps } = layout
-  if (!(isGrouped || hasRange || hasSmooth || hasSteps)) return null
+  const { hasMetric, hasName, hasRange, hasSmooth, hasSteps, axis } = layout
+  if (!(isGrouped || hasRange || hasSmooth || hasSteps || axis !== null)) return null
   const names = [
     !hasName ? 'Metric' : isGrouped ? 'Group' : 'Run',
     hasName && hasMetric && 'Metric',
     isGrouped || hasRange ? 'Mean' : 'Value',
     ...(isGrouped ? ['Std', 'n'] : hasRange ? ['Min', 'Max'] : []),
     isSmooth && 'Smoothed',
-    hasSteps && (layout.axis ?? 'Step'),
+    hasSteps && 'Step',
+    axis !== null && (metricOfAxis(axis) ?? 'Time'),
   ].filter((name) => name !== false)
   return (
     <thead>
@@ -207,7 +212,8 @@ function Row(props: { reading: Reading; isNear: boolean; layout: Layout }): JSX.
         </>
       )}
       {line.raw !== null && cell('smooth', drawnValueOf(reading))}
-      {layout.hasSteps && <td class="dim">{positionOf(reading, layout.axis)}</td>}
+      {layout.hasSteps && <td class="dim step">{stepText(reading)}</td>}
+      {layout.axis !== null && <td class="dim x">{positionOf(reading, layout.axis)}</td>}
     </tr>
   )
 }

@@ -61,7 +61,8 @@ async function seriesOf(
   rank: number | null = null,
 ): Promise<Sent[]> {
   for (;;) {
-    const asked = { metrics, from, to, most, rank }
+    // A report's logarithmic series are its finest.
+    const asked = { metrics, from, to, most, rank, logX: client.isSaved ? ('step' as const) : undefined }
     const { series, isPart } = await client.series([run], asked, FIELDS)
     if (!isPart || isStale()) return series
   }
@@ -72,23 +73,25 @@ export async function loadSpot(point: Point, isStale: () => boolean): Promise<Sp
   const read = async (some: Steps) =>
     (await seriesOf(run, [metric], some, isStale, BUCKETS, point.rank))[0]?.columns
   const found = steps[1] > steps[0] ? await narrowed(read, steps, (finer) => placeOfEdge(finer, edge)) : null
-  const [step, lastStep] = found ?? steps
+  const wanted = found ?? steps
+  const own = (await seriesOf(run, [metric], wanted, isStale))[0]?.columns
+  const place = own?.lastStep.findIndex((one) => one >= wanted[0]) ?? -1
+  if (own === undefined || place < 0) throw new Error(`${metric} no longer has a value at step ${wanted[0]}`)
+  const of = (field: keyof typeof own): number => own[field][place] ?? NaN
+  const [step, lastStep] = [of('step'), of('lastStep')]
   const around: Steps = [Math.max(0, step - ROWS_BEFORE * gap), lastStep + ROWS_BEFORE * gap]
   const [[near], all, axis] = await Promise.all([
     seriesOf(run, [metric], around, isStale, 8 * ROWS_BEFORE),
-    client.rankValues(run, metric, step),
+    step === lastStep ? client.rankValues(run, metric, step) : null,
     loadAxis(chartedRun(run), [metric], [step, lastStep]),
   ])
-  const at = near?.columns.lastStep.findIndex((one) => one >= step) ?? -1
-  if (near === undefined || at < 0) throw new Error(`${metric} no longer has a value at step ${step}`)
-  const { columns } = near
-  const of = (field: keyof typeof columns, place = at): number => columns[field].at(place) ?? NaN
+  const columns = near?.columns ?? own
+  const at = columns.lastStep.findIndex((one) => one >= step)
   const extremes = [
-    ['minRank', 'min'],
-    ['maxRank', 'max'],
-  ] as const
-  const known = new Map(extremes.map(([rank, value]) => [of(rank), of(value)]))
-  const saved = [...known].map(([rank, value]) => ({ rank, value, host: '', time: of('time') }))
+    { rank: of('minRank'), value: of('min'), host: '', time: of('time') },
+    { rank: of('maxRank'), value: of('max'), host: '', time: of('time') },
+  ]
+  const saved = step === lastStep && of('minRank') === of('maxRank') ? extremes.slice(1) : extremes
   return {
     ...point,
     step,
@@ -96,14 +99,14 @@ export async function loadSpot(point: Point, isStale: () => boolean): Promise<Sp
     around,
     value: of(of('rows') === 1 ? 'last' : 'value'),
     time: of('time'),
-    times: [of('time', 0), of('lastTime', -1)],
+    times: [columns.time[0] ?? NaN, columns.lastTime.at(-1) ?? NaN],
     ranks: all ?? saved.filter(({ rank }) => rank >= 0),
     earlier: medianOf([...columns.min.subarray(0, at), ...columns.max.subarray(0, at)]),
     noise: noiseBefore(columns, at, all !== null),
     axis: axisText(axis, step) === null ? null : axis,
     hasAllRanks: all !== null,
-    previous: columns.lastStep[at - 1] ?? null,
-    next: columns.step[at + 1] ?? null,
+    previous: columns.lastStep.findLast((one) => one < step) ?? null,
+    next: columns.step.find((one) => one > lastStep) ?? null,
     role: chartedRun(run)?.metrics.find((one) => one.metric === metric)?.role,
   }
 }

@@ -2,6 +2,7 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { STEP_METRICS_SHOWN } from '../../limits.ts'
+import { stepsText } from '../../model/core-axis.ts'
 import type { View } from '../../model/core-link.ts'
 import { Link } from '../link.tsx'
 import { MiddleCut } from '../run-name.tsx'
@@ -45,7 +46,7 @@ function List({ spot, zoomed, moves, compared, total, from }: Props & Moved): JS
   return (
     <>
       <ul class="step-moves">
-        {moves.slice(0, STEP_METRICS_SHOWN).map(({ metric, usual, value, rank, step }) => (
+        {moves.slice(0, STEP_METRICS_SHOWN).map(({ metric, usual, value, rank, step, lastStep }) => (
           <li key={metric}>
             <Link to={{ ...zoomed, from, filter: metric }} title={metric}>
               <MiddleCut text={metric} />
@@ -54,8 +55,10 @@ function List({ spot, zoomed, moves, compared, total, from }: Props & Moved): JS
               {formatValue(usual, metric)} → <b>{formatValue(value, metric)}</b>
             </span>
             <small>
-              {rank >= 0 && `rank ${rank}${step === spot.step ? '' : ', '}`}
-              {step !== spot.step && <StepText run={chartedRun(spot.run)} {...{ metric, step }} />}
+              {rank >= 0 && `rank ${rank}${step === spot.step && lastStep === undefined ? '' : ', '}`}
+              {lastStep === undefined
+                ? step !== spot.step && <StepText run={chartedRun(spot.run)} {...{ metric, step }} />
+                : `within ${stepsText(null, step, lastStep)}`}
             </small>
           </li>
         ))}

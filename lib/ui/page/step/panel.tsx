@@ -8,7 +8,7 @@ import { loggedStepOf } from '../../model/core-moments.ts'
 import { differingRank, outlierFirst } from '../../model/core-step.ts'
 import type { Moment, RankValue } from '../../types.ts'
 import { capitalized } from '../all-ranks/text.ts'
-import { useLineLabels } from '../console.tsx'
+import { startsLaunch, useLineLabels } from '../console.tsx'
 import { Link } from '../link.tsx'
 import { nameOfRun, wholeLabelOfRun } from '../run-name.tsx'
 import { openPanel, SidePanel, useLoaded } from '../side-panel.tsx'
@@ -63,7 +63,8 @@ function StepPanel({ point }: { point: Point }): JSX.Element {
       <Link to={{ runs: [run] }} title={nameOfRun(run)}>
         {wholeLabelOfRun(run)}
       </Link>{' '}
-      · {metric} {spot && <b title={String(spot.value)}>{formatValue(spot.value, metric)}</b>}
+      · {metric} {spot && spot.lastStep > spot.step && 'mean '}
+      {spot && <b title={String(spot.value)}>{formatValue(spot.value, metric)}</b>}
       {spot?.axis && <small> · {stepsText(null, spot.step, spot.lastStep)}</small>}
       {spot && spot.lastStep - spot.step < steps[1] - steps[0] && (
         <small>{` · the ${EDGES[edge]} of ${stepsText(null, ...steps)}`}</small>
@@ -159,6 +160,7 @@ function Lines({ spot, rank, time }: { spot: Spot; rank: number; time: number })
     <div class="step-lines" ref={box} role="log" tabIndex={0} style={labels.style}>
       {lines.map((line, at) => (
         <div key={at} class={isNear(line.step) ? 'near' : ''} title={clock(line.time)}>
+          {startsLaunch(line, lines[at - 1]) && <i role="separator">Attempt {line.launch}</i>}
           <span>{labels.of(line)}</span>
           <code>{line.line}</code>
         </div>

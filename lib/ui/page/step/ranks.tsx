@@ -18,7 +18,7 @@ interface Props {
 }
 
 export function RankValues({
-  spot: { metric, hasAllRanks },
+  spot: { metric, hasAllRanks, step, lastStep },
   ranks,
   median,
   chosen,
@@ -30,20 +30,26 @@ export function RankValues({
   const share = (length: number): string => cssPercent(length / (high - low || 1))
   const order = `farthest from ${ranks.length > 2 ? 'it' : 'earlier values'} first`
   const summary = `Median of ${count(ranks.length)} ranks: ${formatValue(median, metric)}; ${order}`
+  const isRange = lastStep > step
+  const limit = isRange
+    ? 'The lowest and the highest value of any rank in these steps. A report has no finer data.'
+    : 'A report has only the lowest and the highest rank.'
+  const labelOf = ({ rank, value }: RankValue): string =>
+    isRange ? `${value === greatest(finite) ? 'Max' : 'Min'}, rank ${rank}` : `Rank ${rank}`
   return (
     <>
       <div class="step-ranks">
-        {ranks.slice(0, shown).map((one) => {
-          const { rank, host, value } = one
+        {ranks.slice(0, shown).map((one, at) => {
+          const { host, value } = one
           return (
             <button
               type="button"
-              key={rank}
+              key={at}
               aria-pressed={one === chosen}
               title={host}
               onClick={() => choose(one)}
             >
-              <span>Rank {rank}</span>
+              <span>{labelOf(one)}</span>
               <span>
                 {typeof value === 'number' && (
                   <i style={{ marginLeft: share(Math.min(0, value) - low), width: share(Math.abs(value)) }} />
@@ -57,7 +63,7 @@ export function RankValues({
         })}
       </div>
       <small>
-        {hasAllRanks ? ranks.length > 1 && summary : 'A report has only the lowest and the highest rank.'}
+        {hasAllRanks ? ranks.length > 1 && summary : limit}
         {ranks.length > shown && (
           <button type="button" class="quiet" onClick={() => setShown(4 * shown)}>
             Show more

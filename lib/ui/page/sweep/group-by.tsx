@@ -37,9 +37,7 @@ export function GroupBy({ runs, value: given, onChange }: Props): JSX.Element {
       ))
   const changeFirst = (key: string): void => {
     const [name] = paramsOfKey(key)
-    onChange(
-      name === undefined ? explicitKey(runs, key) : keyOfParams([...new Set([name, ...chosen.slice(1)])]),
-    )
+    onChange(name === undefined ? key : keyOfParams([...new Set([name, ...chosen.slice(1)])]))
   }
   const further = chosen.length === 0 ? [] : [...chosen.keys(), chosen.length].slice(1, names.length)
   return (

@@ -1,13 +1,14 @@
 /** The Sweep page: how the hyperparameters of the filtered runs relate to a target metric. */
 import { useSignal } from '@preact/signals'
 import type { JSX } from 'preact'
-import { useMemo, useState } from 'preact/hooks'
+import { useMemo } from 'preact/hooks'
 import { partsOf } from '../../../reader/core-filter-fields.ts'
 import type { View } from '../../model/core-link.ts'
 import { brushedRuns, sweepOf, targetsOf, type Brushes, type Sweep } from '../../model/core-sweep.ts'
 import { METRIC_NAMES_SENT_MAX, SWEEP_AXES_MAX } from '../../limits.ts'
 import { Menu } from '../menu.tsx'
 import { useMetricNames } from '../metric-names.ts'
+import { preference } from '../preferences.ts'
 import { RunFilter } from '../run-filter.tsx'
 import { filteredRuns, go, isLoaded, isPaging, view } from '../store.ts'
 import { ParamChoices } from '../workspace/param-choices.tsx'
@@ -20,10 +21,12 @@ import { Scatter } from './scatter.tsx'
 
 export function SweepPage(): JSX.Element {
   const runs = filteredRuns.value
-  const { target, goal, runFilter, axes, param } = view.value
+  const { target, runFilter, axes, param } = view.value
   const targets = useMemo(() => targetsOf(runs), [runs])
   const all = [...targets.declared, ...targets.others]
   const column = all.includes(target) ? target : all[0]
+  // A direction belongs to the target that it was chosen for.
+  const goal = target === '' || target === column ? view.value.goal : ''
   const sweep = useMemo(
     () => (column ? sweepOf(runs, column, goal || null, [...axes, param]) : null),
     [runs, column, goal, axes, param],
@@ -38,7 +41,7 @@ export function SweepPage(): JSX.Element {
         {isPaging.value && <small>Loading runs…</small>}
         {skipped > 0 && !isPaging.value && <small>Not shown: {countOf(skipped)} without this metric</small>}
       </div>
-      {sweep && <Panels sweep={sweep} key={JSON.stringify([column, runFilter])} />}
+      {sweep && <Panels sweep={sweep} scope={JSON.stringify([column, runFilter])} />}
       {!sweep && isLoaded.value && (
         <div class="empty">
           <h2>
@@ -87,7 +90,9 @@ function TargetSelect({
       <select
         aria-label="Direction"
         value={sweep.goal ?? ''}
-        onChange={(event) => go({ goal: event.currentTarget.value as View['goal'] })}
+        onChange={(event) =>
+          go({ target: sweep.target.column, goal: event.currentTarget.value as View['goal'] })
+        }
       >
         {sweep.goal === null && <option value="">No direction</option>}
         <option value="max">Higher is better</option>
@@ -106,20 +111,30 @@ const AxesMenu = ({ shown }: { shown: string[] }): JSX.Element => (
   </Menu>
 )
 
-function Panels({ sweep }: { sweep: Sweep }): JSX.Element {
+/** Ranges are positions on the axes, so they hold only for the target and filter in `scope`. */
+const storedBrushes = preference<{ scope: string; ranges: Record<string, Range> }>('brushes', {
+  scope: '',
+  ranges: {},
+})
+
+function Panels({ sweep, scope }: { sweep: Sweep; scope: string }): JSX.Element {
   const hovered = useSignal('')
-  const [brushes, setBrushes] = useState<Brushes>(new Map())
+  const stored = Object.entries(storedBrushes.value.scope === scope ? storedBrushes.value.ranges : {})
+  // A link can hold anything.
+  const brushes: Brushes = new Map(stored.filter(([, range]) => Array.isArray(range)))
+  const setBrushes = (next: [string, Range][]): void => {
+    storedBrushes.value = { scope, ranges: Object.fromEntries(next) }
+  }
   const x = sweep.params.find(({ name }) => name === view.value.param) ?? sweep.params[0]
   const others = sweep.params.filter((param) => param !== x).slice(0, SWEEP_AXES_MAX - 1)
   const chosen = sweep.params.filter(({ name }) => view.value.axes.includes(name))
   const params =
     chosen.length > 0 ? chosen : sweep.params.filter((param) => param === x || others.includes(param))
   const shared = { sweep, params, hovered, selected: brushedRuns([sweep.target, ...params], brushes) }
-  const brush = (column: string, range: Range | undefined): void =>
-    setBrushes((before) => {
-      const rest = [...before].filter(([other]) => other !== column)
-      return new Map(range ? [...rest, [column, range]] : rest)
-    })
+  const brush = (column: string, range: Range | undefined): void => {
+    const rest = stored.filter(([other]) => other !== column)
+    setBrushes(range ? [...rest, [column, range]] : rest)
+  }
   return (
     <div class="sweep-panels">
       {x === undefined ? (
@@ -151,7 +166,7 @@ function Panels({ sweep }: { sweep: Sweep }): JSX.Element {
                   ? 'Drag along an axis to select runs.'
                   : `${countOf(shared.selected.filter(Boolean).length)} selected`}
               </small>
-              {brushes.size > 0 && <button onClick={() => setBrushes(new Map())}>Clear selection</button>}
+              {brushes.size > 0 && <button onClick={() => setBrushes([])}>Clear selection</button>}
               <span class="spacer" />
               <Legend sweep={sweep} />
               <AxesMenu shown={params.map(({ name }) => name)} />

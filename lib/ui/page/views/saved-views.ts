@@ -5,7 +5,7 @@ import { viewsIn, whyNotViewName, withView, type SavedView } from '../../model/c
 import { readLocally, shownLayout, storage, writeLocally } from '../preferences.ts'
 import { request } from '../request.ts'
 import { styles } from '../run-colours.ts'
-import { filteredRuns, isLoaded, isPaging, view, visibleRuns } from '../store.ts'
+import { allRuns, filteredRuns, isLoaded, isPaging, view, visibleRuns } from '../store.ts'
 import { listedGroups } from '../workspace/groups.ts'
 
 export interface ListedView extends SavedView {
@@ -44,8 +44,11 @@ export async function saveView(name: string, followsFilter: boolean): Promise<Sa
   if (!followsFilter && (!isLoaded.peek() || isPaging.peek())) {
     throw new Error('the runs are still loading, so the view was not saved; try again when all are listed')
   }
+  // "All projects" stands for the only one, and must not take in those that appear later.
+  const [only = '', other] = new Set(allRuns.peek().map(({ project }) => project))
+  const project = view.peek().project || (followsFilter && other === undefined ? only : '')
   const screen = {
-    view: view.peek(),
+    view: { ...view.peek(), project },
     layout: shownLayout(),
     listed: filteredRuns.peek(),
     visible: visibleRuns.peek(),

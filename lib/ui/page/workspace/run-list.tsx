@@ -3,6 +3,7 @@ import type { JSX, TargetedKeyboardEvent } from 'preact'
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { fieldOf, partsOf, sortRuns } from '../../../reader/core-filter-fields.ts'
 import { USUAL } from '../../model/core-link.ts'
+import { sortedGroups } from '../../model/core-run-table.ts'
 import type { RunLine } from '../../types.ts'
 import { Badge } from '../badge.tsx'
 import { Icon } from '../icon.tsx'
@@ -21,7 +22,7 @@ import {
   spokenNameOf,
 } from '../run-name.tsx'
 import { labelRoom } from './resizer.tsx'
-import { baselineRun, filteredRuns, isLoaded, showRuns, sort, toggleRun } from '../store.ts'
+import { baselineRun, filteredRuns, groupBy, isLoaded, showRuns, sort, toggleRun } from '../store.ts'
 import { collapsed, toggleGroup } from '../table/state.ts'
 import { paramLabel } from '../table/values.tsx'
 import { count, formatValue, since, titleOf } from '../words.ts'
@@ -48,7 +49,9 @@ export function RunList({ isVisibleOnly }: { isVisibleOnly: boolean }): JSX.Elem
       return sort.value === USUAL.sort ? some : sortRuns(some, sort.value)
     }
     if (groups.length === 0) return kept(listed).map((run) => ({ run }))
-    return groups.flatMap((group) => {
+    const order = new Map(sortedGroups(listed, groupBy.value, sort.value).map(({ key }, at) => [key, at]))
+    const sorted = groups.toSorted((a, b) => (order.get(a.key) ?? 0) - (order.get(b.key) ?? 0))
+    return sorted.flatMap((group) => {
       const runs = kept(group.runs)
       const members = collapsed.value.has(group.key) ? [] : runs.map((run) => ({ run, group }))
       return runs.length === 0 ? [] : [{ group }, ...members]

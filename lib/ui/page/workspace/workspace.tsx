@@ -9,6 +9,7 @@ import { Compare } from '../compare.tsx'
 import { Icon } from '../icon.tsx'
 import { MediaSections } from '../media.tsx'
 import { preference } from '../preferences.ts'
+import { storeStyles } from '../run-colours.ts'
 import { metricsOf, Section, Sections, systemMetricsOf } from '../sections.tsx'
 import { Rows } from '../series.ts'
 import { useLoaded } from '../side-panel.tsx'
@@ -50,6 +51,7 @@ const isComparison = computed(() => view.value.runs.length > 1)
 const tab = computed(() => (view.value.tab in TABS ? view.value.tab : 'charts'))
 
 export function Workspace(): JSX.Element {
+  useEffect(storeStyles, [])
   if (allRuns.value.length === 0) return <main>{isLoaded.value && <NoRuns />}</main>
   const visible = visibleRuns.value
   const missing = isLoaded.value ? linked.value.filter((id) => !runs.value.has(id)) : []
