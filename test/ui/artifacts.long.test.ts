@@ -84,7 +84,8 @@ it('shows the storage as it grows, with the figures of the command', async () =>
 it('lists versions, and follows an alias that somebody moves', async () => {
   await follow('Names', 'net')
   await expect.poll(() => rowsOf('Versions')).toHaveLength(3)
-  expect((await rowsOf('Versions'))[0]).toMatch(/net:3\s+latest\s+best\s+trainer.*\s3\s+★ 0.25\s+2\s+1.3 MiB/s)
+  const [newest] = await rowsOf('Versions')
+  expect(newest).toMatch(/net:3\s+latest\s+best\s+trainer.*\s3\s+★ 0.25\s+2\s+1.3 MiB/s)
   await viewer.go('#/artifacts/net:best')
   await viewer.page.locator('.summary', { hasText: 'net:3' }).waitFor()
   await rankzero('artifacts', 'alias', 'net:2', 'best')
