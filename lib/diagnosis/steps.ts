@@ -64,6 +64,10 @@ export function stepInProgress(launch: Ranks, updates: number, lastStep: number 
   }
   const { chartStride = 1, loggedStep: last } = speaker?.counters ?? {}
   if (chartStride === 1 || last === undefined) return stepOfUpdate(launch, updates)
+  const own = stepOfUpdate(launch, updates)
+  // Without collectives, the speaker trains on while another rank has stopped.
+  if (own.stepCounter === 'logged' && own.step !== null && last > own.step + chartStride)
+    return lastStep !== null && Math.abs(lastStep - own.step) <= chartStride ? loggedStep(lastStep) : own
   // A rank that does not log has only automatic metrics, which may count something else.
   const isInUpdate = lastStep !== null && lastStep > last && lastStep <= last + chartStride
   return loggedStep(isInUpdate ? lastStep : last)
