@@ -17,7 +17,7 @@ export async function finishRun(run: ServedRun): Promise<number> {
     await session.drain()
     await closeAllRows(run, deadline)
     await parts.finish()
-    const endedAt = (reporter.endedAt = run.clock())
+    const endedAt = (reporter.endedAt = standingEnd(state) ?? run.clock())
     const { status } = outcomeOf(state)
     const written = reporter.write()
     if (run.naming.mayDeliver && written !== null) {
@@ -33,6 +33,14 @@ export async function finishRun(run: ServedRun): Promise<number> {
     lifetime.log(`cannot finish the run: ${messageOf(error)}; run rankzero sync ${run.election.run}`)
     return 1
   }
+}
+
+/** A `sync` only delivers, so the run keeps its end time unless a process has joined since. */
+function standingEnd({ roster }: ServedRun['state']): number | undefined {
+  const last = roster.ends.at(-1)
+  if (last === undefined) return undefined
+  const isResumed = roster.list.slice(last.members).some((one) => one.unpack().origin.role !== 'agent')
+  return isResumed ? undefined : last.at
 }
 
 /** Exits, verdicts on rank conflicts and rewinds come first, because the rows depend on them. */

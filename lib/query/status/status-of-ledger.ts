@@ -59,7 +59,8 @@ export class LedgerStatus {
     const state = this.#state
     const picture = statusOf(state, {
       run: meta['run'] ?? '', dir: this.#dir, term: state.term,
-      startedAt: Number(meta['startedAt'] ?? state.firstAt), endedAt: state.endedAt,
+      startedAt: Number(meta['startedAt'] ?? state.firstAt),
+      endedAt: state.endedAt && (state.roster.ends.at(-1)?.at ?? state.endedAt),
       session: { ...BEGUN, ...state.session } as SessionNote, agents: [], health: GOOD_HEALTH,
       outboxes: Object.keys(readChosen(meta)).map(viewOf), denied: 0, fault: '',
     }, state.latestAt)
