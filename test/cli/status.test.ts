@@ -188,7 +188,7 @@ describe('for people', () => {
       'state      live, running for 3.2 s',
       'key        k',
       'ranks      2 of 2, 2 live',
-      'points     168 logged, 157 merged, 0 lost, 8 pending, 3 open',
+      'points     168 logged, 0 lost, 8 pending',
       'backend    local live, 3 pending',
       `processes  aggregator ${process.pid} on ${host}`,
       `directory  ${found.dir}`,

@@ -38,7 +38,7 @@ it('undo-rewind restores the history that a rewind to an early checkpoint has hi
     `discarded steps 3 to 9 of loss. To undo this once the run has ended: rankzero undo-rewind ${run}`,
   )
   expect(place.status()).toMatchObject({ rewound: 7, metrics: [{ step: 2, best: { step: 2 } }, {}] })
-  expect((await place.run(['status'])).stdout).toContain('7 superseded by rewinds')
+  expect((await place.run(['status'])).stdout).toMatch(/^points +\d+ logged, 0 lost, 0 pending$/m)
 
   expect(await place.run(['undo-rewind', run!])).toMatchObject({ code: 0 })
   expect(place.rows()).toHaveLength(11)

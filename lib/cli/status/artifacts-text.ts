@@ -3,6 +3,7 @@ import { printable } from '../../base/printable.ts'
 import { count, plural } from '../../base/terminal.ts'
 import type { ArtifactProblem } from '../../record/artifact.ts'
 import type { ArtifactsStatus, PendingPart } from '../../record/run-status.ts'
+import { size } from '../artifacts/text.ts'
 import { style } from '../io/output.ts'
 
 const LISTED_MAX = 3
@@ -46,10 +47,3 @@ export const partText = ({ name, step, rank, host, error }: PendingPart): string
 /** What may still come: a file that changed or is gone does not. */
 export const partsToCome = (artifacts: ArtifactsStatus | undefined): PendingPart[] =>
   (artifacts?.pending ?? []).filter(({ error }) => error === undefined)
-
-const UNITS = ['bytes', 'KB', 'MB', 'GB', 'TB']
-
-function size(bytes: number): string {
-  const at = bytes < 1000 ? 0 : Math.min(UNITS.length - 1, Math.floor(Math.log10(bytes) / 3))
-  return `${at === 0 ? bytes : (bytes / 1000 ** at).toPrecision(3)} ${UNITS[at]}`
-}

@@ -194,9 +194,8 @@ const omissionFields = ({ omissions = [] }: BackendStatus): Field[] =>
 function backendLine(
   { name, state, pending, fault, ageMs, use, archive, missing, assets, versions, ...rare }: BackendStatus,
 ): string {
-  const more = (['rejected', 'thinned', 'resent', 'shortened'] as const)
-    .filter((what) => rare[what] !== undefined)
-    .map((what) => `, ${count(rare[what]!)} ${what}`).join('')
+  const more = ([['rejected', rare.rejected], ['not sent', rare.thinned]] as const)
+    .map(([what, points]) => points === undefined ? '' : `, ${count(points)} ${what}`).join('')
   const age = ageMs === undefined ? '' : `, oldest ${duration(ageMs)}`
   const spent = use === undefined ? ''
     : `, ${count(use.used)} of ${count(use.max)} calls in ${duration(use.windowMs)}`
@@ -210,13 +209,12 @@ function backendLine(
     + `${fault === undefined ? '' : `; ${style('red', fault)}`}`
 }
 
-/** Where each logged point is; what is unusual is said only when there is any. */
-function pointsLine({ books, rewound }: { books: BooksStatus; rewound?: number }): string {
-  const always = ['logged', 'merged', 'lost', 'pending'] as const
-  const rare = (['open', 'superseded', 'rejected'] as const).filter((name) => books[name] > 0)
-  const line = [...always, ...rare].map((name) => `${count(books[name])} ${name}`).join(', ')
+/** Only what is lost or pending; `audit` accounts for the rest. */
+function pointsLine({ books }: { books: BooksStatus }): string {
+  const names = ['logged', 'lost', 'pending', ...books.rejected > 0 ? ['rejected'] as const : []] as const
+  const line = names.map((name) => `${count(books[name])} ${name}`).join(', ')
   const refused = books.refused === 0 ? '' : `; ${count(books.refused)} values refused`
-  return `${line}${rewound === undefined ? '' : `; ${count(rewound)} superseded by rewinds`}${refused}`
+  return `${line}${refused}`
 }
 
 /** What another ledger has of this run; null: nothing. */
