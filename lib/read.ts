@@ -9,10 +9,10 @@ import { hasLedger } from './ledger/bucket-head.ts'
 import { dirToRead } from './base/bucket-dir.ts'
 import { readStatus } from './ledger/run-directory.ts'
 import { refreshRun, sourceOfRun } from './ledger/source.ts'
-import type { RunEvent } from './query/follow/events.ts'
+import type { FollowOptions, RunEvent } from './query/follow/events.ts'
 import { callerProject } from './reader/artifacts/open.ts'
 import { Artifacts } from './reader/artifacts/reader.ts'
-import { followRun, type FollowOptions } from './reader/follow.ts'
+import { followRun } from './reader/follow.ts'
 import { lookAt, withTrialEnd, type ShownStatus } from './reader/live-status.ts'
 import { findRun, listRuns, noRuns, type FoundRun } from './reader/find-run.ts'
 import { findRunOnceStarted } from './reader/wait-for-run.ts'
@@ -45,7 +45,7 @@ import { matrixOf } from './record/confusion.ts'
 import { uniqueNames } from './record/role-names.ts'
 import type { Finding, Goodput } from './record/diagnosis.ts'
 import type { AssetStatus } from './record/run-status.ts'
-import type { Row } from './record/row.ts'
+import type { TimedRow } from './record/row.ts'
 import type { Point } from './state/types.ts'
 import { assetsIn } from './query/streams/asset-reader.ts'
 import { ASSETS_SHOWN_MAX } from './state/limits.ts'
@@ -56,8 +56,7 @@ export type { Pushed, RemoteArtifacts } from './reader/artifacts/remote.ts'
 export { RankzeroError } from './base/errors.ts'
 export type { MergedHistogram } from './query/counts.ts'
 export type { Finding, FindingKind, FindingLevel, Goodput, Stack, StackFrame } from './record/diagnosis.ts'
-export type { RemovedRows, RunEvent } from './query/follow/events.ts'
-export type { FollowOptions } from './reader/follow.ts'
+export type { FollowOptions, RemovedRows, RunEvent } from './query/follow/events.ts'
 export type { LoggedTable, TableCell } from './reader/logged-table.ts'
 export type { RunQuery } from './reader/core-run-query.ts'
 export type { ShownStatus } from './reader/live-status.ts'
@@ -68,7 +67,7 @@ export type { Selection } from './query/tables/selection.ts'
  * One metric at one step, merged across ranks, with `metric`, `step`, `value` and statistics such as `mean`,
  * `min` and `max`. Missing statistics are null. All fields are described in docs/reference/rows.md.
  */
-export type MergedRow = InNumbers<Row>
+export type MergedRow = InNumbers<TimedRow>
 /** One value logged by one rank. */
 export type LoggedPoint = InNumbers<Omit<Point, 'superseded' | 'rejected' | 'node'>> & {
   /** Whether a later value from the same rank and step replaced this one. */

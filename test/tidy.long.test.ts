@@ -23,8 +23,8 @@ const ORDER = [
   'logger', 'transport', 'agent',
   'backend',
   'session', 'state', 'derived', 'query', 'fork', 'indexer', 'bucket',
-  'delivery', 'aggregator', 'launch', 'launch.ts', 'relay',
-  'reader', 'read.ts', 'importer', 'ui', 'cli', 'index.ts',
+  'delivery', 'aggregator', 'launch', 'relay',
+  'reader', 'read.ts', 'launch.ts', 'importer', 'ui', 'cli', 'index.ts',
 ]
 /** The only rooms that may name a library; every library that lib/ uses is here. */
 const LIBRARIES: Record<string, string[]> = {

@@ -18,7 +18,7 @@ import type { TextRecord } from './streams/texts.ts'
 const ROW = {
   metric: 'dict', step: 'f64', value: 'number', count: 'i32', expected: 'i32', mean: 'f64', min: 'f64',
   max: 'f64', minRank: 'i32', maxRank: 'i32', std: 'f64', sum: 'f64', median: 'f64', p95: 'f64', last: 'f64',
-  nan: 'i32', inf: 'i32', sealed: 'bool', amended: 'bool', role: 'dict',
+  nan: 'i32', inf: 'i32', sealed: 'bool', amended: 'bool', role: 'dict', time: 'f64',
 } as const
 
 /** What the rows of all metrics of a family share. */
@@ -56,6 +56,8 @@ export class Rows extends Builder<typeof ROW> {
     cells.amended.set(amended.subarray(row, row + count), length)
     const weights = records.some((one) => one.weights !== null) ? records.map((one) => one.weights) : null
     for (let i = 0; i < count; i++) {
+      const lowest = order.starts[row + i]!
+      cells.time[length + i] = records[order.of[lowest]!]!.times[order.at[lowest]!]!
       const isPlain = typeof view === 'string' && view !== 'rank0'
       if (isPlain && figures.take(order, row + i, columns, weights, ranks)) {
         this.putPlain(length + i, view)

@@ -1,29 +1,21 @@
 /** `follow()` and `export --follow`. It only reads the run directory, so the job never waits for it. */
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import { existsSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { storeOf } from '../artifact/index.ts'
 import { monotonicMs } from '../base/clock.ts'
 import { RankzeroError } from '../base/errors.ts'
 import { hasLedger } from '../ledger/bucket-head.ts'
 import { inodeOf } from '../ledger/run-directory.ts'
 import { ledgerPath } from '../ledger/run-paths.ts'
 import { refreshRun } from '../ledger/source.ts'
-import type { RunEvent } from '../query/follow/events.ts'
+import type { FollowOptions, RunEvent } from '../query/follow/events.ts'
 import { Follower } from '../query/follow/follower.ts'
 import { openToRead } from '../query/index.ts'
 import type { FoundRun } from './find-run.ts'
 import { FOLLOW_POLL_MS, FOLLOW_STATUS_MS, FOLLOW_TURN_EVENTS } from './limits.ts'
 import { lookAt } from './live-status.ts'
 import { Patience } from './status-watcher.ts'
-
-/** Options of `follow()`. */
-export interface FollowOptions {
-  /** Names or patterns, as in `rows()`. Defaults to all but `sys/*`. */
-  metrics?: string | readonly string[] | undefined
-  /** The `cursor` of the event to continue after. */
-  cursor?: string | undefined
-  /** Ends the iteration, which then throws the signal's reason. */
-  signal?: AbortSignal | undefined
-}
 
 /** @param warn Called once for each damage of the ledger. */
 export async function* followRun(
@@ -55,7 +47,7 @@ export async function* followRun(
           if (++count % FOLLOW_TURN_EVENTS === 0) await setImmediate()
           signal?.throwIfAborted()
           cursor = next.value.cursor
-          yield next.value
+          yield withPath(found, next.value)
         }
         if (next.value) return
       }
@@ -63,6 +55,13 @@ export async function* followRun(
       ledger.close()
     }
   }
+}
+
+/** It downloads nothing, because most consumers want only the rows of a run in a bucket. */
+function withPath({ dir }: FoundRun, event: RunEvent): RunEvent {
+  if (event.type !== 'file' || event.file.sha256 === null) return event
+  const path = join(storeOf(dirname(dir)), event.file.sha256)
+  return existsSync(path) ? { ...event, file: { ...event.file, path } } : event
 }
 
 function stateOf(found: FoundRun, gracePeriod: Patience): string {

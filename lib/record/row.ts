@@ -22,6 +22,12 @@ export interface Row {
   role: string
 }
 
+/** A row as the readers return it. */
+export interface TimedRow extends Row {
+  /** When its lowest rank logged it, in ms since the epoch by the clock of that rank's node. */
+  time: number
+}
+
 /** From here on whole numbers have an exponent. Below, they are written as they always were. */
 export const EXPONENT_FROM = 1e17
 

@@ -1,7 +1,8 @@
 /** examples/launcher and its guide, from the installed packages. */
-import { cpSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, it } from 'vitest'
+import { DatabaseSync } from 'node:sqlite'
+import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { NpmPlace, ok, PROJECT, toolOf } from '../packages/npm.ts'
 import { SITE } from '../packages/wheel.ts'
 import { blocksOf, commandsOf, expectShown, FILE_NAME } from '../pages.ts'
@@ -88,6 +89,40 @@ import json, sqlite3
 rows = sqlite3.connect("trackio-data/p.db").execute("SELECT step, metrics FROM metrics ORDER BY step")
 print([(step, json.loads(values)["loss"]) for step, values in rows])`
   expect(ok(await place.run([PYTHON, '-c', query])).stdout).toBe('[(0, 0.5), (1, 0.5), (2, 0.5), (3, 0.5)]\n')
+})
+
+it("the guide's sink is killed midway, and ends equal to export", async () => {
+  script(place, blocksOf('docs/guide/sinks.md')[0]!.text, 'sink.mjs')
+  const code = `
+import os, time, rankzero
+run = rankzero.init(config={"lr": 0.5})
+for step in range(3000): run.log({"loss": step + run.rank, "odd": float("nan")}, step=step)
+while not os.path.exists("stop"): time.sleep(0.05)
+run.resume(step=99)
+for step in range(100, 200): run.log({"loss": -step}, step=step)
+run.asset(b"text", "notes.txt")
+run.summary["score"] = 7`
+  const job = place.run(['run', '--key=k', '--nproc=2', '--', PYTHON, script(place, code)])
+  const command = [process.execPath, 'sink.mjs', 'k', 'runs.db']
+  const first = place.start(command)
+  await until('the database', 60_000, () => existsSync(join(place.root, 'runs.db-wal')))
+  using db = new DatabaseSync(join(place.root, 'runs.db'), { timeout: 60_000 })
+  const all = (table: string) => db.prepare(`SELECT * FROM ${table}`).all()
+  await vi.waitFor(() => expect(all('rows').length).toBeGreaterThan(400), { timeout: 60_000, interval: 5 })
+  first.child.kill('SIGKILL')
+  place.stop()
+  ok(await job)
+  await node(...command.slice(1))
+  const [run] = place.runs()
+  expect(all('rows ORDER BY metric, step')).toEqual(
+    place
+      .timedRows()
+      .map(({ role, metric, step, time, value }) => ({ run, role, metric, step, time, value })),
+  )
+  expect([all('runs'), all('files')]).toMatchObject([
+    [{ status: 'finished', config: '{"lr":0.5}', summary: '{"score":7}' }],
+    [{ name: 'notes.txt' }],
+  ])
 })
 
 it("the README's TypeScript compiles and runs", async () => {

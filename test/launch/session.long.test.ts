@@ -45,7 +45,7 @@ it('holds its key, continues its run at other sizes, and leaves the process as i
   const before = seen()
   const options = { key: 'k', resume: 'allow', worldSize: 3 }
   const session = await openSession(options)
-  const following = collect(session.dir)
+  const following = Array.fromAsync(session.follow())
   await expect(openSession(options)).rejects.toMatchObject({ code: 'COLLISION' })
   await work(session, [0, 1, 2], 'raise SystemExit(7)')
   await session.restart()
@@ -105,7 +105,11 @@ os.kill(os.getpid(), 9)`
   await once(place.start([PYTHON, '-c', launcher], envOf(place)).child, 'exit')
   await expect(openSession({ key: 'k' })).rejects.toMatchObject({ code: 'COLLISION' })
   place.stop()
-  expect(await collect('k')).toMatchObject([{ row: { value: 1 } }, { status: 'finished' }])
+  expect(await collect('k')).toMatchObject([
+    { type: 'config' },
+    { row: { value: 1 } },
+    { status: 'finished' },
+  ])
   await until('every process to exit', 60_000, () => place.processes().length === 0)
 })
 
@@ -117,7 +121,7 @@ it('a follower outlasts an aggregator that dies before it knows any other proces
   const following = collect(session.dir)
   await work(session, [0], `${INIT}\nrun.log({"loss": 1})`)
   await session.end()
-  expect(await following).toMatchObject([{ row: { value: 1 } }, { status: 'finished' }])
+  expect(await following).toMatchObject([{ type: 'config' }, { row: { value: 1 } }, { status: 'finished' }])
 })
 
 it('a follower can be aborted, outlasts a killed aggregator, and sees an interruption', async () => {

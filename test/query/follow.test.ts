@@ -6,6 +6,7 @@ import type { RunEvent } from '../../lib/query/follow/events.ts'
 import { Follower } from '../../lib/query/follow/follower.ts'
 import { objectsOf } from '../../lib/query/tables/core-table.ts'
 import { rowTables } from '../../lib/query/tables/tables.ts'
+import { Kind } from '../../lib/record/index.ts'
 import { randomRun, runsWithCuts } from '../derived/random-run.ts'
 import { indexInPasses, ledgerWith } from '../indexer/indexed.ts'
 import { scratch } from '../journal/helpers.ts'
@@ -45,6 +46,38 @@ it('under rewinds, late values, a killed aggregator and restarts from any cursor
     ledger.close()
   })
   await fc.assert(property, { numRuns: rounds(8), endOnFailure: true })
+})
+
+it('yields the config, files and summary when they change, from any cursor', () => {
+  const [rank] = launchOf(1, 1000)
+  const file = (name: string) => ({ name, type: 'file', step: null, size: 1, sha256: 'a'.repeat(64) })
+  const desk = deliver(newDesk(), [
+    rank!
+      .say(Kind.params, { params: { lr: 1 } })
+      .say(Kind.asset, file('a'))
+      .train(0, 1, () => ({ loss: 1 })),
+  ]).drain()
+  const follower = new Follower(desk.ledger, {})
+  const events = [...follower.read('live')]
+  desk.take(rank!.say(Kind.params, { params: { lr: 1 } }).say(Kind.asset, file('a')))
+  expect([...follower.read('live')]).toEqual([])
+  rank!.say(Kind.params, { params: { seed: 2 } }).say(Kind.facts, { summary: { score: 7 } })
+  desk.take(rank!.say(Kind.asset, file('b')).say(Kind.asset, file('c')))
+  events.push(...follower.read('interrupted'))
+  expect(events.filter(({ type }) => type !== 'row')).toMatchObject([
+    { config: { lr: 1 } },
+    { file: { name: 'a' } },
+    { config: { lr: 1, seed: 2 } },
+    { file: { name: 'b' } },
+    { file: { name: 'c' } },
+    { summary: { score: 7 } },
+    { type: 'end' },
+  ])
+  const withoutCursors = (all: RunEvent[]) => all.map(({ cursor: _, ...event }) => event)
+  for (const [at, { cursor }] of events.entries()) {
+    const rest = [...new Follower(desk.ledger, {}, cursor).read('interrupted')]
+    expect(withoutCursors(rest)).toEqual(withoutCursors(events.slice(at + 1)))
+  }
 })
 
 it('a resume removes the later steps, each row comes once, and every cursor continues the sequence', () => {

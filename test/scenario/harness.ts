@@ -12,6 +12,7 @@ import { sleepSync } from '../../lib/base/clock.ts'
 import { HAS_PROC, procNames, psProcesses, SHARED_MEMORY } from '../../lib/base/platform.ts'
 import { readStatus } from '../../lib/ledger/run-directory.ts'
 import type { RunStatus } from '../../lib/record/run-status.ts'
+import type { TimedRow } from '../../lib/record/row.ts'
 import type { Audit, Point, Row } from '../../lib/state/types.ts'
 import { newSeed } from '../setup/seed.ts'
 
@@ -162,7 +163,10 @@ export class Place {
       .map((line) => JSON.parse(line) as T)
   }
 
-  rows = (run = 'latest', ...args: string[]): Row[] => this.lines<Row>([run, ...args])
+  timedRows = (run = 'latest', ...args: string[]): TimedRow[] => this.lines<TimedRow>([run, ...args])
+  /** Without their times, so that the rows of two jobs can be equal. */
+  rows = (run = 'latest', ...args: string[]): Row[] =>
+    this.timedRows(run, ...args).map(({ time: _, ...row }) => row)
   points = (run = 'latest', ...args: string[]): Point[] => this.lines<Point>([run, '--points', ...args])
   audit = (run = 'latest'): Audit => this.json<Audit>(['audit', run, '--json'])
   status = (run = 'latest'): RunStatus & { reason: string | null } => this.json(['status', run, '--json'])

@@ -1,8 +1,8 @@
 /** `rankzero export --follow`: one JSON line per event. */
 import { say } from '../../base/terminal.ts'
-import type { RunEvent } from '../../query/follow/events.ts'
+import type { FollowOptions, RunEvent } from '../../query/follow/events.ts'
 import type { FoundRun } from '../../reader/find-run.ts'
-import { followRun, type FollowOptions } from '../../reader/follow.ts'
+import { followRun } from '../../reader/follow.ts'
 import { jsonNumber } from '../../record/index.ts'
 import { EXPONENT_FROM, jsonLine } from '../../record/row.ts'
 import { streamSink } from '../io/sink.ts'

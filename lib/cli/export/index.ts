@@ -48,6 +48,7 @@ Row columns:
   nan, inf          number of ranks that logged NaN or infinity
   sealed, amended   whether the row is closed, and whether it was corrected afterwards
   role              the role whose ranks logged the row; default unless the script names one
+  time              when the lowest rank logged it, in milliseconds since the Unix epoch
 
 Point columns:
   metric, step, rank, value, weight, instance, attempt, role
@@ -84,7 +85,7 @@ export const exportCommand = (): Command => command('export')
   .addOption(new Option('--abandoned', 'Export the rows that rewinds and restarts have replaced, by branch')
     .conflicts(['points', ...COUNTS, 'follow']))
   .option('--out <FILE>', 'Write to FILE atomically; - for stdout')
-  .addOption(new Option('--follow', 'Print row, rewind, finding and end events until the run ends')
+  .addOption(new Option('--follow', 'Print rows and other events until the run ends')
     .conflicts(['points', ...COUNTS, 'role', 'by', 'steps', 'samples', 'withX', 'out']))
   .addOption(new Option('--cursor <C>', 'With --follow, continue after the event that has this cursor'))
   .option('--wait', 'With --follow, wait for a run that has not started')

@@ -8,6 +8,7 @@ import { createInterface } from 'node:readline'
 import { messageOf, RankzeroError } from '../../base/errors.ts'
 import { refuseWindows, requireNode } from '../../base/platform.ts'
 import { ownCli } from '../../daemon/spawn.ts'
+import type { FollowOptions, RunEvent } from '../../query/follow/events.ts'
 import { rankEnv } from './session-env.ts'
 import type {
   Attempt,
@@ -54,6 +55,11 @@ export interface Session {
    * @param worker Its `ChildProcess`, or the result of `spawnSync()` or execa.
    */
   exited(rank: number, worker: ProcessExit): void
+  /**
+   * Iterates over the events of the run `id` until it ends, which takes a call of `end()`.
+   * @param options The metrics, a cursor to continue after, and an abort signal.
+   */
+  follow(options?: FollowOptions): AsyncGenerator<RunEvent, void>
   /** Makes `should_stop()` return true on all ranks, until the next `run()` or `restart()`. */
   requestStop(): void
   /**
@@ -71,13 +77,11 @@ export interface Session {
   [Symbol.asyncDispose](): Promise<void>
 }
 
-/**
- * Opens a run and takes the lock on its key. It changes neither signal handlers nor `process.env`.
- * @param options The size of the job, and the settings of `rankzero run`.
- * @throws RankzeroError `COLLISION` if another job holds the key, `USAGE` for a wrong option, or `TIMEOUT` if
- *   the head node has opened no session within 5 minutes.
- */
-export async function openSession({ signal, ...options }: SessionOptions = {}): Promise<Session> {
+/** `openSession()`. Readers are a higher layer, so the entry point passes `follow`. */
+export async function startSession(
+  { signal, ...options }: SessionOptions,
+  follow: (dir: string, options?: FollowOptions) => AsyncGenerator<RunEvent, void>,
+): Promise<Session> {
   refuseWindows()
   requireNode('openSession()')
   signal?.throwIfAborted()
@@ -121,6 +125,7 @@ export async function openSession({ signal, ...options }: SessionOptions = {}): 
       )
     },
     exited: (rank, worker) => supervisor.send({ ...exitOf(worker), type: 'exited', rank }),
+    follow: (wanted) => follow(session.dir, wanted),
     requestStop: () => supervisor.send({ type: 'request-stop' }),
     async restart(world) {
       checkOpen(true)

@@ -8,13 +8,14 @@ import signal
 import subprocess
 import sys
 import threading
-from collections.abc import Mapping, Sequence
+from collections.abc import Generator, Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Literal, NamedTuple, Union
 
 from ._reader.frames import command_of
 from ._reader.process import start_command
 from .errors import RankzeroError
+from .reading import read_run
 
 __all__ = ["RunResult", "Session", "SessionResult", "WorkerFailure", "open_session"]
 
@@ -223,6 +224,19 @@ class Session:
             killed: The launcher stopped it, so this is no failure of its own.
         """
         self._send(type="exited", rank=rank, pid=pid, killed=killed, **_exit_of(returncode))
+
+    def follow(
+        self, metrics: str | Iterable[str] | None = None, cursor: str | None = None
+    ) -> Generator[dict[str, Any], None, None]:
+        """Yields the events of the run `id` until it ends, which takes a call of `end`.
+
+        `run` blocks, so iterate in another thread.
+
+        Args:
+            metrics: A name, a glob, or several of them. Defaults to all but `sys/*`.
+            cursor: The `cursor` of the event to continue after.
+        """
+        return read_run(self.dir, None).follow(metrics, cursor)
 
     def request_stop(self) -> None:
         """Makes `should_stop()` return true on all ranks, until the next `run` or `restart`.

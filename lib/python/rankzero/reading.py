@@ -205,7 +205,7 @@ class RunReader:
     def follow(
         self, metrics: Metrics | None = None, cursor: str | None = None
     ) -> Generator[dict[str, Any], None, None]:
-        """Yields the run's events until it ends: dicts whose `type` is `row`, `rewind`, `finding` or `end`.
+        """Yields the run's events until it ends, as dicts with a `type` such as `row`, `config` or `end`.
 
         Args:
             metrics: The metrics, as in `rows`.

@@ -13,13 +13,17 @@ export interface Span {
   checksum: number
 }
 
-/** The order of the events of a span. */
+/** The order of the events of a span. Consumers have stored these numbers, so newer events share them. */
 export const KINDS = { rewind: 0, row: 1, finding: 2, end: 3 } as const
 
-/** `index`: of the metric of a row, or of a finding. */
+/** `index`: of the metric of a row, or of a finding or a file. */
 export type Place = readonly [kind: number, step: number, index: number]
 
 export const START: Place = [-1, 0, 0]
+
+export const CONFIG: Place = [KINDS.rewind, 0, 1]
+export const SUMMARY: Place = [KINDS.finding, 2, 0]
+export const placeOfFile = (n: number): Place => [KINDS.finding, 1, n]
 
 export const comparePlaces = (a: Place, b: Place): number => a[0] - b[0] || a[1] - b[1] || a[2] - b[2]
 

@@ -8,14 +8,18 @@ import {
   checkHistory,
   checksumAt,
   comparePlaces,
+  CONFIG,
   cursorOf,
   KINDS,
   parseCursor,
+  placeOfFile,
   START,
+  SUMMARY,
   type Place,
   type Span,
 } from './cursor.ts'
 import type { RunEvent } from './events.ts'
+import { configOf, FileFeed, summaryOf } from './metadata.ts'
 import { RowChanges } from './row-changes.ts'
 
 export class Follower {
@@ -23,6 +27,7 @@ export class Follower {
   /** For rows and states. Whether history was lost is checked in `#ledger`. */
   readonly #cached: Ledger
   readonly #options: ReadOptions
+  readonly #files: FileFeed
   #before: HistoryReader
   readonly #after: HistoryReader
   #span: Span = { from: 0, to: 0, isLast: false, checksum: 0 }
@@ -34,6 +39,7 @@ export class Follower {
     this.#ledger = ledger
     this.#cached = withRecentEntries(ledger)
     this.#options = options
+    this.#files = new FileFeed(ledger)
     if (cursor !== undefined) ({ span: this.#span, place: this.#place } = parseCursor(cursor))
     checkHistory(ledger, this.#span)
     this.#before = new HistoryReader(this.#cached, this.#span.from)
@@ -78,17 +84,28 @@ export class Follower {
     const rows = new RowChanges(this.#cached, before, after, this.#options)
     const removed = seen[0] < KINDS.rewind ? rows.removed() : []
     if (removed.length > 0) yield { type: 'rewind', removed, cursor: cursorOf(span, [KINDS.rewind, 0, 0]) }
+    const [old, now] = [this.#before.state, this.#after.state]
+    const config = configOf(now)
+    if (comparePlaces(CONFIG, seen) > 0 && !isDeepStrictEqual(configOf(old), config))
+      yield { type: 'config', config, cursor: cursorOf(span, CONFIG) }
     const firstStep = seen[0] > KINDS.row ? Infinity : seen[1]
     for (const { row, index } of rows.changed(firstStep, span.isLast && !after.ended)) {
       const place: Place = [KINDS.row, row.step, index]
       if (comparePlaces(place, seen) > 0) yield { type: 'row', row, cursor: cursorOf(span, place) }
     }
-    const known = new Map(findingsOf(this.#before.state).map((one) => [one.id, one]))
-    for (const [index, one] of findingsOf(this.#after.state).entries()) {
+    const known = new Map(findingsOf(old).map((one) => [one.id, one]))
+    for (const [index, one] of findingsOf(now).entries()) {
       const place: Place = [KINDS.finding, 0, index]
       if (comparePlaces(place, seen) <= 0 || isDeepStrictEqual(known.get(one.id), one)) continue
       yield { type: 'finding', finding: structuredClone(one), cursor: cursorOf(span, place) }
     }
+    for (const [n, file] of this.#files.between(old, now)) {
+      const place = placeOfFile(n)
+      if (comparePlaces(place, seen) > 0) yield { type: 'file', file, cursor: cursorOf(span, place) }
+    }
+    const summary = summaryOf(now)
+    if (comparePlaces(SUMMARY, seen) > 0 && !isDeepStrictEqual(summaryOf(old), summary))
+      yield { type: 'summary', summary, cursor: cursorOf(span, SUMMARY) }
   }
 
   #readUpTo(reader: HistoryReader, pos: number): History {

@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { greatest, least } from '../../base/extremes.ts'
 import type { Ledger } from '../../ledger/index.ts'
-import type { Row } from '../../record/row.ts'
+import type { TimedRow } from '../../record/row.ts'
 import { familiesOf } from '../../state/metric-ranges.ts'
 import type { Family, Metric } from '../../state/model.ts'
 import type { SealBody } from '../../state/types.ts'
@@ -18,7 +18,7 @@ import type { InNumbers } from '../tables/selection.ts'
 import { rowTablesOf } from '../tables/tables.ts'
 import type { RemovedRows } from './events.ts'
 
-type MergedRow = InNumbers<Row>
+type MergedRow = InNumbers<TimedRow>
 
 /** Selected metrics that are always logged together, and the steps to compare. */
 interface Candidates {

@@ -8,9 +8,11 @@ import { pointTables, rowTables } from './tables.ts'
 
 export { audit } from '../status/audit.ts'
 
-/** Merged rows, sorted by metric and step. */
+/** Merged rows, sorted by metric and step. Like those of the row stream, they have no `time`. */
 export function* rows(ledger: Ledger, options: TableOptions = {}): Generator<Row> {
-  for (const table of rowTables(ledger, options)) yield* objectsOf(table) as Iterable<never>
+  for (const { length, columns } of rowTables(ledger, options)) {
+    yield* objectsOf({ length, columns: columns.filter(({ name }) => name !== 'time') }) as Iterable<never>
+  }
 }
 
 /** Every point of every life, sorted by metric, step, rank, attempt, seq. */
