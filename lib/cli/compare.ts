@@ -1,5 +1,5 @@
 /** `rankzero compare`: what differs between runs, and from which step on. */
-import type { Command } from 'commander'
+import { Option, type Command } from 'commander'
 import { EXIT, RankzeroError } from '../base/errors.ts'
 import { printable } from '../base/printable.ts'
 import { brief, say } from '../base/terminal.ts'
@@ -11,6 +11,7 @@ import {
   type Difference,
   differingParams,
   differingProvenance,
+  differingWords,
   type MetricComparison,
   type Series,
 } from '../reader/core-compare.ts'
@@ -29,12 +30,13 @@ interface Flags extends Shared {
   metric?: string[]
   tolerance?: string
   check?: true
+  diff?: true
   json?: true
 }
 
 /** `checked`: whether a difference fails `--check`. */
 type Metric = { metric: string; role: string; checked: boolean } & MetricComparison
-type Section = 'params' | 'code' | 'packages' | 'hardware'
+type Section = 'params' | 'code' | 'packages' | 'variables' | 'hardware'
 
 interface Comparison extends Record<Section, Difference[]> {
   runs: { run: string; name: string }[]
@@ -54,6 +56,7 @@ const TITLES: Record<Section, string> = {
   params: 'hyperparameter',
   code: 'code',
   packages: 'package',
+  variables: 'variable',
   hardware: 'hardware',
 }
 const CELL_CHARS_MAX = 60
@@ -61,9 +64,9 @@ const CELL_CHARS_MAX = 60
 export const compareCommand = (exit: Exit): Command =>
   command('compare')
     .description(
-      'Show the hyperparameters, code, packages and hardware that differ between runs, each metric at the ' +
-        'last step that all runs have, and the first step at which it differs. Values are matched by ' +
-        'the x axis that all runs declare, or else by step.',
+      'Show the hyperparameters, code, packages, variables and hardware that differ between runs, each ' +
+        'metric at the last step that all runs have, and the first step at which it differs. Values are ' +
+        'matched by the x axis that all runs declare, or else by step.',
     )
     .argument('<RUN...>', 'Two or more runs')
     .option(
@@ -80,7 +83,13 @@ export const compareCommand = (exit: Exit): Command =>
     )
     .option(
       '--json',
-      'Print one JSON object: runs, params, code, packages, hardware, metrics, summary, tolerance',
+      'Print one JSON object: runs, params, code, packages, variables, hardware, metrics, summary, tolerance',
+    )
+    .addOption(
+      new Option(
+        '--diff',
+        'Print only the changes from the code of the first run to that of the second',
+      ).conflicts(['metric', 'tolerance', 'check', 'json']),
     )
     .addHelpText('after', '\nExample:\n  rankzero compare dp8 tp2-dp4 --metric loss --tolerance 1e-3 --check')
     .action(async (words: string[], flags: Flags) => {
@@ -88,6 +97,7 @@ export const compareCommand = (exit: Exit): Command =>
         throw new RankzeroError('USAGE', 'compare needs two runs or more', 'name another run')
       const tolerance = toleranceOf(flags.tolerance ?? '0')
       const found = words.map((word) => findRun(dirOf(flags), word))
+      if (flags.diff) return (await import('./code-diff.ts')).printCodeDiff(found)
       const comparison = await compare(found, flags.metric, tolerance)
       const sink = streamSink(process.stdout)
       await sink.write(flags.json ? `${JSON.stringify(comparison, asJson)}\n` : tablesOf(comparison))
@@ -192,7 +202,9 @@ function axisNotes(metrics: readonly Metric[]): string {
 
 function differenceRow({ name, values }: Difference): (string | null)[] {
   const texts = values.map((value) => (value === undefined ? null : printable(textOf(value))))
-  // Long commands mostly differ near their end.
+  if (['command', 'launch'].includes(name) && texts.every((text) => text !== null))
+    return [name, ...differingWords(texts)]
+  // Long paths and lists mostly differ near their end.
   const [first = ''] = texts.filter((text) => text !== null)
   let common = 0
   while (common < first.length && texts.every((text) => text === null || text[common] === first[common]))

@@ -25,6 +25,7 @@ import { setOpenRun } from './assets/project.ts'
 import type { ResumeRequest } from './selection/resuming.ts'
 import { readSettings, type NamedSettings } from './settings.ts'
 import { loadedSources, SOURCES_MAX } from './capture/sources.ts'
+import { variablesOf } from './capture/variables.ts'
 import type { InitOptions } from './types.ts'
 import { warmUp } from './warm-up.ts'
 import { isFirst, tellRun, type Caller, type Where } from './selection/where.ts'
@@ -245,7 +246,7 @@ function runtimeOf(env: NodeJS.ProcessEnv): Runtime | null {
   const main = isInline ? '' : process.argv[1] ?? ''
   const runtime = {
     node: process.versions.node, since: Math.floor(wallMs() - 1000 * process.uptime()),
-    sources: loadedSources().slice(0, SOURCES_MAX),
+    sources: loadedSources().slice(0, SOURCES_MAX), variables: variablesOf(process.env),
     ...isAbsolute(main) && !main.includes('/node_modules/') && { script: main },
   }
   try {

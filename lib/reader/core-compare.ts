@@ -71,16 +71,39 @@ function differing(
   return all.filter(({ values }) => values.some((value) => !isSame(value, values[0])))
 }
 
+const keysOf = (all: readonly object[]): string[] =>
+  [...new Set(all.flatMap((one) => Object.keys(one)))].sort()
+
+/** Each command with `…` in place of the words that all have. An option counts as one with its value. */
+export function differingWords(commands: readonly string[]): string[] {
+  const word = String.raw`(?:'[^']*'|\S)+`
+  const item = new RegExp(String.raw`-[^\s=']+ (?!-(?![\d.]))${word}|${word}`, 'g')
+  const all = commands.map((command) => command.match(item) ?? [])
+  const common = all.map((items) => new Set(items)).reduce((a, b) => a.intersection(b))
+  const short = all.map((items) =>
+    items
+      .map((one) => (common.has(one) ? '…' : one))
+      .filter((one, at, shown) => one !== '…' || shown[at - 1] !== '…')
+      .join(' '),
+  )
+  // They may differ only in the order or the number of their words.
+  return new Set(short).size === new Set(commands).size ? short : [...commands]
+}
+
 /** The name of a patch contains its digest, so equal names mean equal changes. */
 export function differingProvenance(
   runs: readonly { ranks: number; provenance?: Provenance }[],
-): Record<'code' | 'packages' | 'hardware', Difference[]> {
+): Record<'code' | 'packages' | 'variables' | 'hardware', Difference[]> {
   const facts = runs.map(({ ranks, provenance }) => ({ ...provenance, ranks }))
   const packages = facts.map((one) => one.packages ?? {})
-  const names = [...new Set(packages.flatMap((one) => Object.keys(one)))].sort()
+  const variables = facts.map((one) => one.variables)
+  // A run that has not recorded its variables may have had any.
+  const recorded = variables.filter((one) => one !== undefined)
+  const changed = differing(recorded, keysOf(recorded)).map(({ name }) => name)
   return {
     code: differing(facts, ['commit', 'branch', 'remote', 'patch', 'leftOut', 'command', 'launch']),
-    packages: [...differing(facts, ['python', 'node']), ...differing(packages, names)],
+    packages: [...differing(facts, ['python', 'node']), ...differing(packages, keysOf(packages))],
+    variables: changed.map((name) => ({ name, values: variables.map((one) => one?.[name]) })),
     hardware: differing(facts, ['ranks', 'gpus', 'gpuDriver', 'os']),
   }
 }

@@ -31,6 +31,8 @@ export interface MadeBy {
   python?: string
   node?: string
   packages?: Record<string, string>
+  /** The environment variables that change how a training behaves, as they were at `init()`. */
+  variables?: Record<string, string>
   os?: string
   /** How many of each model the node has. */
   gpus?: Record<string, number>
@@ -41,7 +43,7 @@ export interface MadeBy {
 export interface Provenance extends MadeBy {
   /** What `rankzero run` was given to start, where ranks say another command: a launcher, mostly. */
   launch?: string
-  /** What other ranks have in the place of it; of packages, those that differ (null: not there). */
+  /** What other ranks have instead; of packages and variables, those that differ (null: absent). */
   differs?: { fact: keyof MadeBy; ranks: string; value: unknown }[]
 }
 
@@ -53,6 +55,7 @@ export interface Runtime {
   directory?: string
   python?: string
   node?: string
+  variables?: Record<string, string>
   /** Where Python imports from. */
   path?: string[]
   /** Absolute. Absent for an installed command, a notebook and `-c`. */

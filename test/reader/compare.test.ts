@@ -1,6 +1,11 @@
 /** How `rankzero compare` matches the values of runs that declare an axis. */
 import { expect, it } from 'vitest'
-import { compareSeries, type Series } from '../../lib/reader/core-compare.ts'
+import {
+  compareSeries,
+  differingProvenance,
+  differingWords,
+  type Series,
+} from '../../lib/reader/core-compare.ts'
 
 const series = (steps: number[], xs: number[], values: number[], name = 'epoch'): Series => ({
   steps,
@@ -26,4 +31,30 @@ it.each<[string, Series, object]>([
   ['no axis', { steps: first.steps, values: first.values }, byStep('not shared')],
 ])('compares with a run that has %s', (_, second, expected) => {
   expect(compareSeries([first, second], 0)).toMatchObject(expected)
+})
+
+it.each([
+  [
+    'python t.py --lr 1 --data /a --seed 1',
+    'python t.py --lr 2 --data /a --seed 3',
+    '… --lr 1 … --seed 1',
+    '… --lr 2 … --seed 3',
+  ],
+  ['python t.py', 'python t.py --amp --min -1', '…', '… --amp --min -1'],
+  ["python t.py --note 'a b' lr=1", "python t.py --note 'a c' lr=1", "… --note 'a b' …", "… --note 'a c' …"],
+  ['python t.py a b', 'python t.py b a', 'python t.py a b', 'python t.py b a'],
+])('shows where %s differs from %s', (a, b, ...expected) => {
+  expect(differingWords([a, b])).toEqual(expected)
+})
+
+it('compares variables only among the runs that have recorded theirs', () => {
+  const all: (Record<string, string> | undefined)[] = [undefined, {}, { NCCL_ALGO: 'ring' }]
+  const [unknown, plain, tuned] = all.map((variables) => ({
+    ranks: 1,
+    provenance: { variables },
+  }))
+  expect(differingProvenance([unknown!, tuned!]).variables).toEqual([])
+  expect(differingProvenance([plain!, tuned!]).variables).toEqual([
+    { name: 'NCCL_ALGO', values: [undefined, 'ring'] },
+  ])
 })

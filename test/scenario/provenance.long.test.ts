@@ -1,6 +1,6 @@
 /** What made a run, of real trainers in real repositories. */
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import { envOf, PYTHON, script } from '../python/kit.ts'
@@ -126,6 +126,63 @@ describe('what made a run', () => {
     await train('restored', copy, join(copy, '_outside', place.root, 'lab'))
     expect(place.rows()).toMatchObject([{ value: 64 * 5 * 7 + 3 }])
     expect((await place.run(['compare', 'original', 'restored', '--check'])).code).toBe(0)
+  })
+
+  it('gives the diff between two runs, across commits and uncommitted changes', async () => {
+    place = new Place()
+    const code = (lr: number, width: number) =>
+      `import rankzero\nLR = ${lr}\nWIDTH = ${width}\nrankzero.init()\n`
+    const dir = repository('net', code(1, 1))
+    const train = async (name: string, ...flags: string[]) =>
+      place.run(['run', '--name', name, ...flags, '--', PYTHON, 'train.py'], envOf(place), dir)
+    writeFileSync(join(dir, 'train.py'), code(2, 1))
+    await train('a')
+    writeFileSync(join(dir, 'train.py'), code(1, 5))
+    git(dir, 'commit', '-qam', 'wider')
+    await train('b')
+    await train('unknown', '--no-provenance')
+    const diff = (...runs: string[]) => place.run(['compare', '--diff', ...runs])
+    expect((await diff('a', 'b')).stdout.match(/^[-+]\w.*/gm)).toEqual([
+      '-LR = 2',
+      '-WIDTH = 1',
+      '+LR = 1',
+      '+WIDTH = 5',
+    ])
+    expect(await diff('a', 'a')).toMatchObject({
+      code: 0,
+      stdout: '',
+      stderr: expect.stringContaining('same'),
+    })
+    expect((await diff('a', 'unknown')).stderr).toContain('has stored no code')
+    expect(git(dir, 'status', '--porcelain')).toBe('')
+    renameSync(dir, `${dir}-moved`)
+    expect((await diff('a', 'b')).stderr).toContain('cannot find commit')
+    expect((await place.run(['compare', '--diff', 'a', 'b'], {}, `${dir}-moved`)).stdout).toContain(
+      '+WIDTH = 5',
+    )
+  })
+
+  it('has the same variables in both clients, redacted, and compare shows those that differ', async () => {
+    place = new Place()
+    const recorded = {
+      NCCL_DEBUG: 'INFO',
+      PYTHONHASHSEED: '1',
+      XLA_FLAGS: 'x'.repeat(1001),
+      TORCH_HUB_TOKEN: 'hush-4f9a8b7c6d5e4f3a',
+    }
+    const env = { ...envOf(place), ...recorded, CUDA_VISIBLE_DEVICES: '0', MY_SETTING: '1' }
+    const client = JSON.stringify(join(import.meta.dirname, '../../dist/index.js'))
+    const python = [PYTHON, '-c', 'import rankzero; rankzero.init()']
+    await place.run(['run', '--name=py', '--', ...python], env)
+    await place.run(['run', '--name=js', '--', process.execPath, '-e', `require(${client}).init()`], env)
+    await place.run(['run', '--name=quiet', '--', ...python], { ...env, NCCL_DEBUG: 'WARN' })
+    const [py, js] = ['py', 'js'].map((name) => place.status(name).provenance!.variables!)
+    expect(py).toEqual(js)
+    expect(py).toMatchObject({ ...recorded, XLA_FLAGS: '…', TORCH_HUB_TOKEN: '***' })
+    expect(Object.keys(py!).filter((name) => /VISIBLE|MY_/.test(name))).toEqual([])
+    expect((await place.run(['compare', 'py', 'quiet'])).stdout).toMatch(
+      /^variable +py +quiet\nNCCL_DEBUG +INFO +WARN\n\n/m,
+    )
   })
 
   it('has the commit at the start of the process, and lists a file that was edited since', async () => {

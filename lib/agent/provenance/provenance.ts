@@ -133,10 +133,11 @@ export class Provenance {
   }
 
   #look(feed: Feed, runtime: Runtime, now: number): void {
-    const [{ origin, instance }, { directory, path, python, node }] = [feed, runtime]
+    const [{ origin, instance }, { directory, path, python, node, variables }] = [feed, runtime]
     this.#since = this.#now = now
     const facts: MadeBy = {
       ...directory && { directory }, ...python && { python }, ...node && { node }, ...systemOf(),
+      ...variables && { variables },
     }
     this.#ask(instance, JSON.stringify(facts), async () => ({ facts }))
     if (this.#options.isOurs(origin)) {

@@ -40,7 +40,8 @@ export class Provenance {
       shown[key] = value
       for (const { ranks, value: other } of divergence.slice(1)) {
         if (key === 'command' && relativeForm(value, directory) === relativeForm(other, directory)) continue
-        const theirs = key === 'packages' ? otherPackages(value as Packages, other as Packages) : other
+        const isList = key === 'packages' || key === 'variables'
+        const theirs = isList ? otherPackages(value as Packages, other as Packages) : other
         differs.push({ fact: key as keyof MadeBy, ranks, value: theirs })
       }
     }

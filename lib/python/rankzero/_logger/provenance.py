@@ -19,6 +19,14 @@ PLACES_MAX = 64
 """Of a search path: far more than any program has."""
 SOURCES_MAX = 200
 """In one record."""
+PREFIXES = (
+    "CUDA_", "CUBLAS_", "CUDNN_", "NCCL_", "RCCL_", "GLOO_", "TORCH_", "PYTORCH_", "TORCHDYNAMO_",
+    "TORCHINDUCTOR_", "OMP_", "MKL_", "XLA_", "JAX_", "PYTHONHASHSEED",
+)
+"""Of the recorded environment variables. lib/logger/capture/variables.ts explains these rules."""
+PLACEMENT = ("_VISIBLE_DEVICES", "_CACHE_DIR")
+VARIABLES_MAX = 100
+VALUE_CHARS_MAX = 1000
 OURS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 NOT_SOURCES = (os.path.dirname(getattr(os, "__file__", OURS)) + os.sep, OURS + os.sep)
 
@@ -47,12 +55,21 @@ def is_off(env: Mapping[str, str]) -> bool:
     return env.get("RANKZERO_PROVENANCE", "").strip().lower() in OFF
 
 
+def variables_of(env: Mapping[str, str]) -> dict[str, str]:
+    names = sorted(name for name in env if name.startswith(PREFIXES) and not name.endswith(PLACEMENT))
+    return {
+        as_utf8(name): "…" if len(env[name]) > VALUE_CHARS_MAX else as_utf8(env[name])
+        for name in names[:VARIABLES_MAX]
+    }
+
+
 def runtime(env: Mapping[str, str]) -> dict[str, Any]:
     """Nothing where RANKZERO_PROVENANCE says so."""
     if is_off(env):
         return {}
     path = [as_utf8(place) for place in sys.path if isinstance(place, str)]
     found: dict[str, Any] = {"python": "%d.%d.%d" % sys.version_info[:3], "path": path[:PLACES_MAX]}
+    found["variables"] = variables_of(os.environ.copy())
     with suppress(OSError):  # It was removed, and the program goes on without.
         found["directory"] = as_utf8(os.getcwd())
     script = source_of("__main__", sys.modules.get("__main__"))
