@@ -91,7 +91,7 @@ class Aggregator {
     this.#run = run
     this.#listener = listener
     this.#wake = new Wake(run.openedAt)
-    this.#holds = run.state.options.amends === true ? new Holds(run.state) : null
+    this.#holds = run.backends.some(({ rows }) => rows !== null) ? new Holds(run.state) : null
     this.#report = atMost(
       SNAPSHOT_INTERVAL_MS,
       SNAPSHOT_PART_MAX,

@@ -161,7 +161,9 @@ function candidates({ parent, begunAt }: Pick<WinOptions, 'parent' | 'begunAt'>)
 export interface Loaded { keys: Keys; drivers: Drivers; names: string[] }
 
 /** The code of its backends and what they log in with: of those that it began with, and of new ones. */
-export async function loadFor({ backends, keys }: AggregatorOptions, { ledger, dir }: Won): Promise<Loaded> {
+export async function loadFor(options: AggregatorOptions, { ledger, dir }: Won): Promise<Loaded> {
+  const { keys, closing, addedBackends = [] } = options
+  const backends = closing && ledger !== null ? addedBackends : [...options.backends, ...addedBackends]
   const names = [...Object.keys(readChosen(ledger?.meta() ?? {})), ...isGuestDir(dir) ? [] : backends]
   if (isBucketRun(dir)) names.push('bucket')
   return { names, keys: await keys(keysOf(names)), drivers: await loadDrivers(names) }

@@ -64,6 +64,8 @@ export interface AggregatorOptions {
   sized?: ((worldSize: number) => void) | undefined
   /** Backends by name; those that the run began with are added. */
   backends: readonly string[]
+  /** With `closing`, only these are added to a run that has a ledger. */
+  addedBackends?: readonly string[]
   /** What backends are told that the run did not begin with. */
   settings: BackendSettings
   /** Takes keys, for this process and in memory only; never rejects. */

@@ -79,12 +79,15 @@ export async function restore(
   const { run, dir, ledger } = won
   const gate = won.lockServers && guard.gate
   const before = readChosen(ledger?.meta() ?? {})
-  const others = openBackends(drivers, before, names, { ...options, run, dir, keys, gate, choices })
+  const startedAt = Number(ledger?.meta()['startedAt']) || undefined
+  const means = { ...options, run, dir, startedAt, keys, gate, choices }
+  const others = openBackends(drivers, before, names, means)
   const local = withDiskFaults(localBackend(dir), options, won)
   const backends = [local, ...others.backends]
-  const amends = backends.some(({ rows }) => rows !== null)
   const stateOptions = {
-    sealAfterMs, joinTimeoutMs, openRowsBytesMax: OPEN_ROWS_BYTES_MAX, decode: decodeBatch, amends,
+    sealAfterMs, joinTimeoutMs, openRowsBytesMax: OPEN_ROWS_BYTES_MAX, decode: decodeBatch,
+    // Also without a backend: `sync` may add one, which must get corrections at their place in the stream.
+    amends: true,
     ascends: backends.some(({ rows }) => rows?.can.ascends === true), relayed: options.time != null,
   }
   const restored = (state: State): Restored =>

@@ -11,6 +11,8 @@ export interface PlacedRun {
   /** Run directory. */
   dir: string
   settings: BackendSettings
+  /** In ms since the epoch, if the run began before this backend was added. */
+  startedAt?: number | undefined
 }
 
 /** What a backend of any kind is made with. */

@@ -16,7 +16,7 @@ import {
 import type { Backend, BackendCheck, BackendPlace } from './port.ts'
 
 /** What a backend works with, in this process only. */
-export interface Means extends Omit<Tools, 'connect'> {
+export interface Means extends Omit<Tools, 'connect'>, Pick<PlacedRun, 'startedAt'> {
   run: string
   /** Run directory. */
   dir: string
@@ -42,7 +42,7 @@ export function openBackends(
     if (!isPlaced) chosen[name] = deferredPlace(name, means.settings, earlier)
     checkSettingsOf(name, means.settings)
     const settings = isPlaced ? means.settings : withDeferred(name, means.settings, earlier)
-    const placed = { run, dir, settings }
+    const placed = { run, dir, settings, startedAt: means.startedAt }
     const place = isPlaced ? corrected(name, driver, earlier, placed) : driver.place(placed)
     // Events and files in a bucket go by the run's own name, whoever has its key.
     const isKeyless = isOfEvents(name) || takesFilesOnly(name)

@@ -44,6 +44,8 @@ export interface OutboxesOptions extends BackendSenderOptions {
   isOnItsWay: (asset: StreamAsset) => boolean
   /** Other nodes are uploading to the run's bucket, or versions wait for their numbers. */
   expectsFiles: () => boolean
+  /** Takes the place of the run's row stream. */
+  readRows?: typeof readRowsFor
 }
 
 interface SideItem { n: number; time: number; name?: string }
@@ -175,7 +177,7 @@ export class Outboxes {
   }
 
   /** Of one that is not called, nothing is. */
-  private isDone({ name }: Backend): boolean {
+  isDone({ name }: Backend): boolean {
     const own = this.senders.filter(({ backend }) => backend === name)
     return own.length > 0 && own.every(({ outbox }) => outbox.done)
   }
@@ -364,7 +366,7 @@ const rowSender = (
 ): BackendSender<unknown> =>
   new BackendSender<StreamRow>({
     backend, name: backend, isOfRows: true, writer,
-    read: (from) => readRowsFor(options.ledger, from, writer.can),
+    read: (from) => (options.readRows ?? readRowsFor)(options.ledger, from, writer.can),
     about: (row: SeriesRow) => {
       const { n, at, of } = row
       const figures = row.isRepeat === true ? null : figuresOf(row)

@@ -1,5 +1,5 @@
 /** Jobs that write to a real bucket, and machines that read it. */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { hostname } from 'node:os'
 import { describe, expect, it, type TestContext } from 'vitest'
@@ -78,6 +78,15 @@ print(len(run.rows("loss")), [open(one["path"]).read() for one in run.assets])`
     expect(await reader.lossSteps('fork')).toEqual(range(15))
     expect(linesOf(await site.table(`${fork.run}/rows/`))).toEqual(linesOf(await reader.exported('fork')))
     expect(await reader.ok('compare', 'k', 'fork')).toMatch(/loss/)
+    // The fork has trained its ten inherited steps again.
+    for (const [lines, ...fresh] of [[25], [15, '--fresh']] as const) {
+      const sender = await site.machine({ RANKZERO_JSONL_DIR: 'sent' })
+      await sender.ok('sync', 'fork', '--backend', 'jsonl', ...fresh)
+      const [file = ''] = readdirSync(join(sender.root, 'sent'))
+      expect(readFileSync(join(sender.root, 'sent', file), 'utf8').match(/"metric":"loss"/g)).toHaveLength(
+        lines,
+      )
+    }
 
     // The first machine still has the run as it left it.
     expect((await a.train({ steps: 28 })).stdout).toContain('last step 24')
@@ -115,7 +124,7 @@ print(len(run.rows("loss")), [open(one["path"]).read() for one in run.assets])`
 import subprocess, sys, rankzero.launch
 with rankzero.launch.open_session(key="k", resume="must") as session:
     subprocess.run([sys.executable, "-c", "import rankzero; rankzero.init().resume(2)"], env=session.env(0))
-print([one["type"] for one in rankzero.read(session.dir).follow(cursor="${events.at(-1)!.cursor}")])`
+print([one["type"] for one in session.follow(cursor="${events.at(-1)!.cursor}")])`
     expect(await b.run([PYTHON, '-c', launcher], envOf(b))).toMatchObject({ stdout: "['rewind', 'end']\n" })
     events.push(...eventsOf(await laptop.ok('export', 'k', '--follow', '--cursor', events.at(-1)!.cursor)))
     expect([applied(events), applied(events).size]).toEqual([byKey(await laptop.exported()), 3])

@@ -24,7 +24,7 @@ function serverOf(given: string | null): string | null {
 }
 
 export const driver: Driver = {
-  place({ run, dir, settings }) {
+  place({ run, dir, settings, startedAt }) {
     const { tags, rankSeries } = settings
     const wandbEntity = settings.wandbEntity ?? storedSetting('entity', process.env)
     const wandbProject = settings.wandbProject ?? storedSetting('project', process.env)
@@ -36,7 +36,7 @@ export const driver: Driver = {
     const canBeLive = whyOffline(process.env) === '' && !process.env[TOKEN_FILE]
     const wandbUpload = canBeLive ? settings.wandbUpload : 'end'
     const chosen = { wandbEntity, wandbProject, wandbUpload, tags, rankSeries }
-    return placeOf(run, settings.wandbDir ?? dir, chosen)
+    return placeOf(run, settings.wandbDir ?? dir, chosen, startedAt)
   },
   owner: 'entity',
   open(place, tools, dir) {

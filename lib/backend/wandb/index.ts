@@ -28,8 +28,9 @@ export function placeOf(
   run: string, parent: string,
   { wandbEntity, wandbProject, wandbUpload, tags, rankSeries }:
     Pick<BackendSettings, 'wandbEntity' | 'wandbProject' | 'wandbUpload' | 'tags' | 'rankSeries'>,
+  startedAt = wallMs(),
 ): BackendPlace {
-  const at = new Date(wallMs())
+  const at = new Date(startedAt)
   const two = (value: number): string => `${value}`.padStart(2, '0')
   const day = `${at.getFullYear()}${two(at.getMonth() + 1)}${two(at.getDate())}`
   const time = [at.getHours(), at.getMinutes(), at.getSeconds()].map(two).join('')

@@ -29,6 +29,7 @@ const DEAF = ['SIGINT', 'SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGPIPE'] as const
  * another node; `--apart`: for one pod that found no other; `--closing`: for `sync`, and `--alone`: no agent
  * comes. `--time MS`: a relay brings it, and tells the time from then on. `--more`: whoever started this
  * process may name further runs for it. `--keyless`: the run takes its key from init().
+ * `--add-backends B,...`: those of `sync --backend`.
  */
 async function aggregator(argv: readonly string[]): Promise<number> {
   for (const signal of DEAF) process.on(signal, () => {})
@@ -50,7 +51,7 @@ async function aggregator(argv: readonly string[]): Promise<number> {
 async function serve(argv: readonly string[], tell: (line: object) => void): Promise<number> {
   const texts = [
     'meeting', 'job', 'begun-at', 'asked-at', 'resume', 'run-dir', 'dir', 'key', 'project', 'name',
-    'on-collision', 'end-timeout', 'time', 'signature', 'signature-of',
+    'on-collision', 'end-timeout', 'time', 'signature', 'signature-of', 'add-backends',
   ]
   const switches = [
     'new', 'fresh', 'wide', 'adopt', 'closing', 'alone', 'apart', 'supervised', 'more', 'keyless',
@@ -73,6 +74,7 @@ async function serve(argv: readonly string[], tell: (line: object) => void): Pro
     ...namesOf(flags), fork: forkOf(flags), onCollision: setting(flags, 'onCollision', 'on-collision'),
     sealAfterMs: setting(flags, 'sealAfterMs'), joinTimeoutMs: setting(flags, 'joinTimeoutMs'),
     backends: setting(flags, 'backend'), settings: lazySettings(process.env, config.layers, config.problems),
+    addedBackends: text(flags, 'add-backends')?.split(',') ?? [],
     keys: (names) => keysOf(names, remarks), debug: setting(flags, 'debug'), remarks, endMs: endMs(flags),
     warnings: isFirstToReadConfig(flags) ? config.warnings : [],
     hasExitTimeout: findSetting('exitTimeoutMs', sources).origin.from !== 'default',

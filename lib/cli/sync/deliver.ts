@@ -42,6 +42,8 @@ export interface Target {
   meetings?: readonly string[]
   /** For a run whose own key was refused: the key to deliver it under. */
   key: string | null
+  /** Of `--backend`: those that the run does not have yet. */
+  added?: readonly string[]
   /** Its ledger has a note that its status does not show yet. */
   isChanged?: true
 }
@@ -89,7 +91,7 @@ export async function deliver(place: DaemonPlace, target: Target): Promise<Deliv
   if (before?.incomplete !== undefined && (isCopy(before.dir, readStatus(before.dir)) || left === null)) {
     return { ...result(runDir, 'interrupted'), error: 'not synced, because it is an incomplete copy' }
   }
-  const isDone = before !== null && isDelivered(before) && target.isChanged !== true
+  const isDone = before !== null && isDelivered(before) && target.isChanged !== true && !target.added?.length
   if (isDone && left === null && !refused) return result(runDir)
   const isLiveElsewhere = before?.bucket !== undefined && !['ended', 'interrupted'].includes(before.state)
   if ((left?.live ?? 0) > 0 || isLiveElsewhere) {
@@ -231,7 +233,8 @@ async function isServed({ state, dir, processes }: ShownStatus): Promise<boolean
 
 /** Starts an aggregator, or finds that another one has just taken the run. Returns the run directory. */
 async function serve(
-  place: DaemonPlace, meeting: string, { run, runDir, key, parent, former }: Target, alone: boolean,
+  place: DaemonPlace, meeting: string, { run, runDir, key, parent, former, added = [] }: Target,
+  alone: boolean,
 ): Promise<string> {
   const named = run === null ? [] : ['--resume', run]
   const args = ['--closing', '--meeting', meeting, '--end-timeout', `${OUTBOX_SYNC_MS}`, ...named]
@@ -239,6 +242,7 @@ async function serve(
   // It was begun where it cannot be.
   else if (former !== parent) args.push('--fresh')
   if (alone) args.push('--alone')
+  if (added.length > 0) args.push('--add-backends', added.join(','))
   if (key !== null) args.push(`--key=${key}`)
   const waiting = ({ key, run: holder, host, pid }: Holder): void => {
     say(`waiting for key ${key} held by run ${holder} (host ${host}, pid ${pid})`)

@@ -1,5 +1,5 @@
 import { dirname, resolve } from 'node:path'
-import type { Command } from 'commander'
+import { Option, type Command } from 'commander'
 import { findSetting } from '../../config/find.ts'
 import { EXIT, RankzeroError } from '../../base/errors.ts'
 import { count, plural, say } from '../../base/terminal.ts'
@@ -13,6 +13,7 @@ import { command, dirOf, type Exit, type Shared } from '../define.ts'
 import type { Delivered, Target } from './deliver.ts'
 import { elsewhere } from '../status/text.ts'
 import { findLeftovers, type Leftover } from './leftovers.ts'
+import { addBackends, checkNames } from '../options/backend-names.ts'
 import { commandSources } from '../options/sources.ts'
 import { findRun, formerOf, listRuns, onlyOne, parentOf, type FoundRun } from '../../reader/find-run.ts'
 
@@ -21,18 +22,37 @@ interface Flags extends Shared {
   from?: string
   key?: string
   join?: string
+  backend?: string
+  fresh?: true
   json?: true
 }
 
-export const syncCommand = (exit: Exit): Command => command('sync')
-  .description('Deliver the data that an ended or interrupted run left on this node, and finish the run.')
-  .argument('[RUN...]', 'Run IDs, keys, names, directories, or latest (the default)')
-  .option('--all', 'Sync every run in --dir, including pending data that has no run directory yet')
-  .option('--from <DIR>', 'Deliver pending data from DIR, whose file system has no locks, to --dir')
-  .option('--key <K>', 'Deliver the run under run key K, if its original key was refused')
-  .option('--join <DIR>', 'Merge in DIR, a run directory of the same run from another node')
-  .option('--json', 'Print one JSON object per run: run, dir, state, status, delivered, sent, pending, lost')
-  .addHelpText('after', `
+export const syncCommand = (exit: Exit): Command =>
+  command('sync')
+    .description('Deliver the data that an ended or interrupted run left on this node, and finish the run.')
+    .argument('[RUN...]', 'Run IDs, keys, names, directories, or latest (the default)')
+    .option('--all', 'Sync every run in --dir, including pending data that has no run directory yet')
+    .option(
+      '--backend <B,...>',
+      'Also send the run to these backends, which it keeps from then on',
+      addBackends,
+    )
+    .addOption(
+      new Option(
+        '--fresh',
+        'With --backend, send only the surviving rows, to a new run in the tracker',
+      ).conflicts(['all', 'from', 'key', 'join']),
+    )
+    .option('--from <DIR>', 'Deliver pending data from DIR, whose file system has no locks, to --dir')
+    .option('--key <K>', 'Deliver the run under run key K, if its original key was refused')
+    .option('--join <DIR>', 'Merge in DIR, a run directory of the same run from another node')
+    .option(
+      '--json',
+      'Print one JSON object per run: run, dir, state, status, delivered, sent, pending, lost',
+    )
+    .addHelpText(
+      'after',
+      `
 For each run, sync prints the state, the final status, and the number of points delivered by this call, still
 pending, and lost. A point counts as pending until it is in the ledger, then once for each backend that has
 not accepted it. Runs whose processes are still alive are skipped. The exit status is 4 if data is still
@@ -53,8 +73,9 @@ If the head node is permanently lost:
       rankzero sync RUN_DIRECTORY --join OTHER_RUN_DIRECTORY
     Alternatively, copy .pending/ from all nodes into one directory before the first sync.
 
-Example:
-  rankzero sync --all --dir ./rankzero`)
+Examples:
+  rankzero sync --all --dir ./rankzero
+  rankzero sync llama --backend mlflow`)
   .action((names: string[], flags: Flags) => sync(names, flags, exit))
 
 async function sync(names: string[], flags: Flags, exit: Exit): Promise<void> {
@@ -66,6 +87,9 @@ async function sync(names: string[], flags: Flags, exit: Exit): Promise<void> {
       'use only one of them')
   }
   const dir = dirOf(flags)
+  const backends = [...new Set(flags.backend?.split(',').map((name) => name.trim()))]
+  checkNames(backends)
+  if (flags.fresh) return sendFresh(names, dir, backends, flags, exit)
   const from = flags.from === undefined ? null : resolve(flags.from)
   if (flags.join !== undefined) {
     if (names.length !== 1) {
@@ -81,7 +105,10 @@ async function sync(names: string[], flags: Flags, exit: Exit): Promise<void> {
   const brought = new Set<string>()
   const synced: FoundRun[] = []
   const { all = false, key = null } = flags
-  for (const { others, ...target } of await targets({ dir, from, names, all, key, lockDirs })) {
+  const planned = await targets({ dir, from, names, all, key, lockDirs })
+  const { addTo, suggestBackends, wasAdded } = await import('./new-backends.ts')
+  if (backends.length > 0) await addTo(planned, backends)
+  for (const { others, ...target } of planned) {
     const { left } = target
     const place = { cli, lockDirs, env: process.env, dir: target.parent }
     if (target.runDir !== null && await hasInbox(target.runDir)) target.isChanged = true
@@ -99,13 +126,31 @@ async function sync(names: string[], flags: Flags, exit: Exit): Promise<void> {
     if (one.dir !== null) backendReport(readStatus(one.dir)?.backends).forEach(say)
     if (one.remedy !== undefined) say(`to do: ${one.remedy}`)
     const isWhole = one.pending === 0 && one.state === 'ended' && one.error === undefined
-    if (one.state !== 'live' && !isWhole) exit(EXIT.pending)
+    if (!wasAdded(one, backends) || (one.state !== 'live' && !isWhole)) exit(EXIT.pending)
     if (one.state !== 'live' && one.run !== null && one.dir !== null) {
       synced.push({ run: one.run, dir: one.dir })
     }
   }
+  suggestBackends(synced, [
+    ...(all ? ['--all'] : synced.map(({ run }) => run)),
+    ...(flags.dir ? ['--dir', flags.dir] : []),
+  ])
   // Last, so that no delivery waits for it.
   for (const found of synced) if (!await reindexAndUpload(found, lockDirs[0]!)) exit(EXIT.pending)
+}
+
+async function sendFresh(
+  names: string[],
+  dir: string,
+  backends: string[],
+  flags: Flags,
+  exit: Exit,
+): Promise<void> {
+  const { mustTakeRows, mustWork, syncFresh } = await import('./new-backends.ts')
+  mustTakeRows(backends)
+  const runs = (names.length > 0 ? names : ['latest']).map((name) => findRun(dir, name))
+  await mustWork(backends)
+  for (const found of runs) if (!await syncFresh(found, backends, flags.json === true)) exit(EXIT.pending)
 }
 
 interface Wanted {

@@ -28,6 +28,20 @@ export interface RowCursor {
   axes: Map<number, AxisTrack>
 }
 
+/** A tracker cannot move the points that it has, so the first row fixes the scale of the series. */
+export function axisOf(metrics: Metrics, metric: Metric, place: Place): Metric | undefined {
+  const name = place.nth === 1 ? metrics.stepMetricOf(metric) : (place.axis?.name ?? null)
+  return name === null ? undefined : metrics.get(name, metric.role)
+}
+
+/** `x`: the value of the axis at the row that `place` has taken last. */
+export function placeOnAxis(place: Place, { name }: Metric, x: number): void {
+  const fits = Number.isSafeInteger(x) && x > (place.axis?.top ?? -1)
+  if (!place.isBehind && x < (place.axis?.top ?? x)) place.hasAxisFallen = true
+  if (fits) place.axis = { name, top: x, x }
+  else if (place.axis !== undefined) place.axis.x = null
+}
+
 export class Places {
   readonly cursor: RowCursor
   readonly #replacements: Replacements
@@ -78,15 +92,9 @@ export class Places {
     if (kind === 'held') return
     for (const metric of metrics) {
       const place = this.of(metric)
-      // A tracker cannot move the points that it has, so the first row fixes the scale of the series.
-      const name = place.nth === 1 ? this.#metrics.stepMetricOf(metric) : (place.axis?.name ?? null)
-      const axis = name === null ? undefined : this.#metrics.get(name, metric.role)
+      const axis = axisOf(this.#metrics, metric, place)
       if (axis === undefined) continue
-      const x = this.#axes.at(axis, step, merge)
-      const fits = Number.isSafeInteger(x) && x > (place.axis?.top ?? -1)
-      if (!place.isBehind && x < (place.axis?.top ?? x)) place.hasAxisFallen = true
-      if (fits) place.axis = { name: axis.name, top: x, x }
-      else if (place.axis !== undefined) place.axis.x = null
+      placeOnAxis(place, axis, this.#axes.at(axis, step, merge))
     }
   }
 

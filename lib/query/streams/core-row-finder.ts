@@ -1,5 +1,5 @@
 /** Builds single rows from collected records. Pure. */
-import { present } from '../../base/assert.ts'
+import { present, valueAt } from '../../base/assert.ts'
 import type { State } from '../../state/index.ts'
 import type { Family, Metric } from '../../state/model.ts'
 import { expectedOf } from '../../state/rows/expected.ts'
@@ -25,11 +25,14 @@ const indexed = (order: Order): Indexed => ({
   ranks: ranksOf(order.records),
 })
 
-/** Rows of what was collected, by metric and step. A row that a rewind has removed has its last values. */
+/**
+ * Rows of what was collected, by metric and step. A row that a rewind has removed has its last values.
+ * `loggedAt` is by the aggregator's clock, and NaN for a row without points.
+ */
 export function finder(
   collector: Collector,
   { metrics, timeline }: ReturnType<State['inside']>,
-): (metric: Metric, step: number) => [row: Row, sample: Sample, survives: boolean] {
+): (metric: Metric, step: number) => [row: Row, sample: Sample, survives: boolean, loggedAt: number] {
   const known = new Map<Family, Indexed[]>()
   const merged = new Map<Metric, Order>()
   let sample = newSample(64)
@@ -45,7 +48,7 @@ export function finder(
     }
     const choices = present(known.get(family), 'the family is indexed')
     const found = choices.find(({ places }) => places.has(step))
-    let expected = 0
+    let [expected, loggedAt] = [0, NaN]
     if (found === undefined) sample.n = 0
     else {
       const { places, ranks } = found
@@ -54,12 +57,15 @@ export function finder(
       merged.set(metric, order)
       const row = present(places.get(step), 'the step was found')
       sample = sampleOf(sample, order, columnsOf(order.records, metric), ranks, row)
+      const lowest = valueAt(order.starts, row)
+      const { member: first, times } = present(records[valueAt(order.of, lowest)], 'a row has records')
+      loggedAt = Math.round(valueAt(times, valueAt(order.at, lowest)) + first.clock.offset)
       expected = expectedOf(
         family,
         sourcesAt(order, row).map(({ member }) => member),
       )
     }
     const row = rowOf(metric, step, sample, metrics.viewOf(metric), { ...AMENDED, expected })
-    return [row, sample, found === choices[0]]
+    return [row, sample, found === choices[0], loggedAt]
   }
 }

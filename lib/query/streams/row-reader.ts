@@ -26,6 +26,7 @@ import {
 import { finder } from './core-row-finder.ts'
 import { Collector } from '../core-records.ts'
 import { seriesOf } from '../core-series-names.ts'
+import { importedTimes } from './imported-times.ts'
 import { collect } from '../reading.ts'
 import { restoreWithCursor } from './restore-cursor.ts'
 
@@ -70,11 +71,12 @@ export function* readRows(
   const { state, cursor } = restoreWithCursor<RowCursor>(ledger, 'rows', before, take)
   const { metrics, members, stream } = state.inside()
   const places = new Places(metrics, cursor)
+  const withImportedTimes = importedTimes(ledger, members)
   for (;;) {
     for (const entry of ledger.entries(state.pos + 1)) {
       for (const part of inParts(entry)) {
         state.apply(part)
-        yield* rows.splice(0)
+        yield* withImportedTimes(rows.splice(0), entry.pos)
       }
       const marks = places.endEntry()
       for (const groups of stretchesOf(amended.splice(0), passes)) {
@@ -156,10 +158,12 @@ function* readAmended(
       for (const _ of collect(ledger, known, collector)) yield 'busy'
       const find = finder(collector, state.inside())
       for (; at < end && groups[at]!.step < collector.upTo; at++) {
-        const { first, step, of, at: time } = groups[at]!
+        const { first, step, of, at: notedAt, kind } = groups[at]!
         for (let i = 0; i < wanted.length; i++) {
           if (first + i < from) continue
-          const [row, sample] = find(wanted[i]!, step)
+          const [row, sample, , loggedAt] = find(wanted[i]!, step)
+          // A repeat replaces the series, so its rows need not be newer than the ones that were sent.
+          const time = kind === 'repeat' && loggedAt > 0 ? loggedAt : notedAt
           const place = { amends: true, time, nth: 0, sinceMs: 0, isBehind: true }
           const named = more(metrics, wanted[i]!, sample, ranks)
           yield fields({ n: first + i, at: time, row, of, ...place, ...named }, groups[at]!, i)
