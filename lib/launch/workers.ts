@@ -89,8 +89,10 @@ export class Workers {
   /** TERM to everyone who lives and was not told before: a second one is a kill for torchrun. */
   terminate(): void {
     for (const worker of this.workers) {
-      if (worker.gone || worker.told) continue
+      if (worker.told) continue
+      // Also one that has left: if it has died of the same TERM, that is no reason to kill the others.
       worker.told = true
+      if (worker.gone) continue
       const pid = livePid(worker)
       if (pid !== undefined) stop(pid, this.options.envOf(worker.rank), worker.programs?.targetsOf)
       // On a busy machine, a TERM to the process group can look like one to us alone.

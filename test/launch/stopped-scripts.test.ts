@@ -173,3 +173,15 @@ it.each([
   job.release()
   expect([await job.status(), job.read('saved0')]).toEqual([143, '1'])
 })
+
+it('rank 0 saves if another rank has left of a TERM just before ours arrives', async () => {
+  const job = await start(`exec ${TRAIN} dies`)
+  process.kill(Number(job.read('pid1')), 'SIGTERM')
+  while (!job.ended.has(1)) await look()
+  job.workers.terminate()
+  let rounds = 0
+  await passTime(() => rounds++ === 3)
+  expect([job.isAlive('pid0'), job.ended.has(0)]).toEqual([true, false])
+  job.release()
+  expect([await job.status(), job.read('saved0')]).toEqual([143, '1'])
+})
