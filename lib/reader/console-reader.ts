@@ -15,6 +15,7 @@ import { openAsItIs } from '../query/index.ts'
 import { Texts, type TextRecord } from '../query/streams/texts.ts'
 import { DEFAULT_ROLE } from '../record/index.ts'
 import { Lines } from '../record/lines.ts'
+import { withoutSecrets } from '../record/secrets.ts'
 import { roleField } from '../state/membership/roles.ts'
 import { Collapser, parseBlock, type Block } from '../query/streams/core-collapse.ts'
 import {
@@ -220,7 +221,9 @@ class ConsoleFile {
   /** Only the raw files have them. */
   openLines(): Block[] {
     return [...this.heard].filter(Number.isInteger).flatMap((rank) => {
-      const fd = openSync(join(dirname(this.collapsed), `rank-${rank}.log`), 'r')
+      const path = join(dirname(this.collapsed), `rank-${rank}.log`)
+      if (!existsSync(path)) return []
+      const fd = openSync(path, 'r')
       try {
         const [{ size, mtimeMs }, tail, lines] = [
           fstatSync(fd),
@@ -229,7 +232,7 @@ class ConsoleFile {
         ]
         const length = readSync(fd, tail, 0, tail.length, Math.max(0, size - tail.length))
         lines.push(tail.toString('utf8', 0, length), 0)
-        const line = lines.open()?.text
+        const line = withoutSecrets(lines.open()?.text)
         return line === undefined ? [] : { time: mtimeMs, ranks: [rank], stream: null, line, role: this.role }
       } finally {
         closeSync(fd)

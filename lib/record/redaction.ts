@@ -11,8 +11,8 @@ import { HIDDEN } from './secret-names.ts'
 import { sourceWithoutSecrets, withoutSecrets } from './secrets.ts'
 
 const USER_FIELDS: ReadonlySet<string> = new Set([
-  'alert', 'command', 'config', 'error', 'group', 'launch', 'line', 'metadata', 'notes', 'others', 'params',
-  'printed', 'reason', 'remote', 'summary', 'tags', 'text', 'unlisted', 'unlogged', 'variables',
+  'alert', 'command', 'config', 'error', 'group', 'launch', 'line', 'metadata', 'notes', 'open', 'others',
+  'params', 'printed', 'reason', 'remote', 'summary', 'tags', 'text', 'unlisted', 'unlogged', 'variables',
 ])
 
 /** A reference that is listed by its URI; without a user or a query it has no place for a credential. */
