@@ -281,7 +281,8 @@ export class RunReader {
     const { metrics, summary = [] } = this.status
     const names = uniqueNames(metrics)
     return Object.fromEntries([
-      ...metrics.flatMap(({ value }, at) => value === null ? [] : [[names[at], Number(value)]]),
+      ...metrics.flatMap(({ value, overall }, at) =>
+        value === null ? [] : [[names[at], overall ?? Number(value)]]),
       ...summary.map(({ key, value }) => [key, value]),
     ]) as Record<string, unknown>
   }

@@ -47,6 +47,19 @@ it('logs rewards and completions of two roles to one run', async (context) => {
   )
 })
 
+it('counts tokens, and lists the rate of the whole run', async (context) => {
+  const place = await follow(context, ['docs/guide/throughput.md'], { RANKZERO_BACKEND: 'tensorboard' })
+  const totals = place.rows('latest', '--metric', 'tokens/total').map(({ value }) => value)
+  expect(totals).toEqual(Array.from({ length: 10 }, (_, step) => 260 * (step + 1)))
+  const { overall } = place.status().metrics.find(({ metric }) => metric === 'tokens/per_s')!
+  const listed = JSON.parse((await place.run(['runs', '--json'])).stdout).metrics
+  expect(listed).toContainEqual(expect.objectContaining({ metric: 'tokens/per_s', value: overall }))
+  // Each step sleeps for 0.1 s.
+  expect(overall).toBeLessThanOrEqual(2600)
+  expect(place.status()).toMatchObject({ ranks: 2, books: { logged: 80 } })
+  expect(place.audit()).toMatchObject({ balanced: true, complete: true })
+})
+
 it('records a wandb script', async (context) => {
   const place = await follow(context, ['docs/guide/from-wandb.md'])
   expect(place.rows('latest', '--metric', 'loss').map(({ count }) => count)).toEqual(Array(100).fill(2))

@@ -23,8 +23,9 @@ export class EndWatch {
   applied(entry: Entry): void {
     const kind = entry.type === 'note' ? entry.kind : null
     // The end waits neither for system metrics, nor for backends, which have a timeout.
-    if (!DERIVED_NOTES.has(kind) && !this.#run.state.isOfAgent(entry)) this.#lastChangeAt = this.#run.clock()
-    if (kind === 'joined') this.#endAfter = null
+    const { state, clock } = this.#run
+    if (!DERIVED_NOTES.has(kind) && !state.isIncidental(entry)) this.#lastChangeAt = clock()
+    if (kind === 'joined' && state.roster.list.at(-1)?.isDerived !== true) this.#endAfter = null
   }
 
   request(endAfter: EndRequest): void {

@@ -47,8 +47,10 @@ function standingEnd({ roster }: ServedRun['state']): number | undefined {
 async function closeAllRows({ state, committer, clock, parts }: ServedRun, deadline: number): Promise<void> {
   for (;;) {
     if (state.timeline.unresolved.size > 0) await parts.rewinder.finishAll(deadline)
-    const now = clock()
-    const notes = [...silentMembers(state, now), ...state.drain(now)]
+    const ends = silentMembers(state, clock())
+    // Before the last rows go to backends, which may need a total as their x.
+    if (ends.length === 0) await parts.rates?.catchUp()
+    const notes = ends.length > 0 ? ends : state.drain(clock())
     if (notes.length === 0) return
     for (const note of notes) committer.push(note)
     await committer.settled()

@@ -25,6 +25,7 @@ import type { PartsContext } from './parts-context.ts'
 import { overwriteNotices, replacementNotices } from './status/replacement-notices.ts'
 import { RowChecks, rowWarningNotices } from './status/row-checks.ts'
 import { Stops } from './stops.ts'
+import { rateNotices, rateWriter } from './storage/rates.ts'
 import { Storage } from './storage/storage.ts'
 import { Versions } from './artifacts/versions.ts'
 
@@ -34,6 +35,7 @@ export class Parts {
   readonly matching: MatchQueues | undefined
   readonly diagnosis: Diagnosis | undefined
   readonly rewinder: LedgerTask
+  readonly rates: LedgerTask | undefined
   readonly versions: Versions
   readonly answers: Answers
   readonly stops: Stops
@@ -56,6 +58,8 @@ export class Parts {
     this.answers = new Answers(context, this.versions)
     this.stops = new Stops(context, hasJob)
     this.rewinder = rewinder(context, history)
+    // The job that holds the run derives them from a guest's entries.
+    if (!isGuestDir(dir)) this.rates = rateWriter(context)
     // A relay's copy of a run gets a fork's history, and matched calls, from the topic.
     if (options.time == null) {
       this.forking = new Forking({ run, dir, state, clock }, committer, report, history)
@@ -69,8 +73,10 @@ export class Parts {
     this.#all = [
       options.closing ? {} : displacedDirectory(context, (one) => this.#announcer?.tell([one], clock())),
       this.matching ?? {},
-      // Rewinds are resolved before the last rows close, which is earlier than `finish`.
+      // Rewinds are resolved and rates derived before the last rows close, which is earlier than `finish`.
       { tick: (isEnding) => this.rewinder.tick(isEnding), close: () => this.rewinder.close() },
+      { tick: (isEnding) => this.rates?.tick(isEnding), close: () => this.rates?.close() },
+      this.rates === undefined ? {} : rateNotices(state),
       this.diagnosis ?? withoutDiagnosis(onNan),
       { notices: history },
       { notices: (options.warnings ?? []).map((line, i) => ({ id: `config:${i}`, line })) },

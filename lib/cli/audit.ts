@@ -81,7 +81,7 @@ function auditText(books: Audit & { fault?: string; remedy?: string }): string {
   const rest = books.complete ? 'nothing pending' : 'data is still pending'
   const role = roleColumn(books.ranks)
   const ranks = books.ranks.map((one) => [
-    ...role.cell(one), one.rank, one.attempt, one.state,
+    ...role.cell(one), ...one.derivedFrom ? [null, null, 'derived'] : [one.rank, one.attempt, one.state],
     ...[one.logged, one.admitted, one.lost, one.pending, one.duplicates, one.refused].map(count),
     one.estimated === true ? 'estimated' : '', one.instance.slice(0, 8),
   ])

@@ -20,7 +20,7 @@ import { findRun, type FoundRun } from '../reader/find-run.ts'
 import { readRun } from '../reader/run-summary.ts'
 import { Viewer } from '../reader/status-watcher.ts'
 import { DEFAULT_ROLE, globToRegExp } from '../record/index.ts'
-import type { MetricStatus } from '../record/run-status.ts'
+import type { MetricStatus, RunStatus } from '../record/run-status.ts'
 import { sortNaturally } from '../ui/model/core-search.ts'
 import { command, dirOf, type Exit, repeated, type Shared } from './define.ts'
 import { table } from './io/output.ts'
@@ -34,8 +34,13 @@ interface Flags extends Shared {
   json?: true
 }
 
-/** `checked`: whether a difference fails `--check`. */
-type Metric = { metric: string; role: string; checked: boolean } & MetricComparison
+/** `checked`: whether a difference fails `--check`. `overall`: of a rate, the figure of each run. */
+type Metric = {
+  metric: string
+  role: string
+  checked: boolean
+  overall?: (number | null)[]
+} & MetricComparison
 type Section = 'params' | 'code' | 'packages' | 'variables' | 'hardware'
 
 interface Comparison extends Record<Section, Difference[]> {
@@ -127,11 +132,14 @@ async function compare(
     throw new RankzeroError('NOT_READABLE', `cannot read run ${run}: ${why}`, `run rankzero status ${run}`)
   })
   const series = found.map((one, at) => seriesOf(one, globs, statuses[at]?.metrics ?? []))
+  const rates = overallRates(statuses)
   const metrics = sortNaturally(new Set(series.flatMap((one) => [...one.keys()]))).map((key) => {
     const [metric = '', role = DEFAULT_ROLE] = key.split('\0')
     const each = series.map((one) => one.get(key) ?? { steps: [], values: [] })
-    const checked = globs !== undefined || !TRAINER_TIMINGS.test(metric)
-    return { metric, role, ...compareSeries(each, tolerance), checked }
+    const overall = rates.get(key)
+    // A rate measures the machine too.
+    const checked = globs !== undefined || !(TRAINER_TIMINGS.test(metric) || overall !== undefined)
+    return { metric, role, ...compareSeries(each, tolerance), ...(overall && { overall }), checked }
   })
   const patterns = (globs ?? ['*']).map(globToRegExp)
   const results = compareSummaries(
@@ -146,6 +154,19 @@ async function compare(
     summary: results.map((one) => ({ ...one, checked: globs !== undefined })),
     tolerance,
   }
+}
+
+/** By metric and role: the figure of each run. */
+function overallRates(statuses: readonly Pick<RunStatus, 'metrics'>[]): Map<string, (number | null)[]> {
+  const rates = new Map<string, (number | null)[]>()
+  for (const [at, { metrics }] of statuses.entries()) {
+    for (const { metric, role = DEFAULT_ROLE, overall } of metrics) {
+      if (overall === undefined) continue
+      const key = `${metric}\0${role}`
+      rates.set(key, (rates.get(key) ?? statuses.map(() => null)).with(at, overall))
+    }
+  }
+  return rates
 }
 
 /** By metric and role. */
@@ -226,8 +247,10 @@ function metricRow({
   differs,
   checked,
   stepMetric,
+  overall,
 }: Metric): (string | number | null)[] {
   const name = printable(role === DEFAULT_ROLE ? metric : `${metric}/role/${role}`)
+  if (overall !== undefined && !checked) return [name, 'whole run', ...overall.map(brief), '(not checked)']
   const counts = steps.every((count) => count === steps[0]) ? 'the steps differ' : `${steps.join(', ')} steps`
   const verdict = firstDifference
     ? apartText(firstDifference, stepMetric)
@@ -236,8 +259,8 @@ function metricRow({
       : 'none'
   return [
     name,
-    last && (stepMetric === null ? last.step : positionText(last, stepMetric)),
-    ...steps.map((_, at) => brief(last?.values[at] ?? null)),
+    overall ? 'whole run' : last && (stepMetric === null ? last.step : positionText(last, stepMetric)),
+    ...steps.map((_, at) => brief((overall ?? last?.values)?.[at] ?? null)),
     verdict + (differs && !checked ? ' (not checked)' : ''),
   ]
 }

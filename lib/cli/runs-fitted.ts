@@ -119,7 +119,8 @@ const namesIn = (runs: readonly RunSummary[], namesOf: (run: RunSummary) => stri
 
 function metricColumn(name: string, runs: readonly RunSummary[]): Column & { isDeclared: boolean } {
   const values = runs.map((run): LastValue | undefined => run.metrics.find(({ metric }) => metric === name))
-  const kinds = new Set(values.flatMap((one) => (one === undefined ? [] : one.best ? 'best' : 'last')))
+  const kindOf = ({ best, isOverall }: LastValue): string => (best ? 'best' : isOverall ? 'overall' : 'last')
+  const kinds = new Set(values.flatMap((one) => (one === undefined ? [] : kindOf(one))))
   return {
     head: printable(`${name} (${[...kinds].toSorted().join(' or ')})`),
     cells: values.map((one) => (one === undefined ? null : brief(one.best?.value ?? one.value))),

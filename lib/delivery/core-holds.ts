@@ -37,7 +37,10 @@ export class Holds {
       this.#lookedAt = now
       this.#progress.look(state, now)
     }
-    const released = state.timeline.awaitsCut ? new Map<Family, StepSet>() : this.#released(now)
+    // Retrained steps that have waited for a total go before the new ones.
+    const amendsFirst = state.rates.all.size > 0 && drafts.some(({ kind }) => kind === 'amend')
+    const released =
+      state.timeline.awaitsCut || amendsFirst ? new Map<Family, StepSet>() : this.#released(now)
     const notes = drafts.flatMap((draft) =>
       draft.kind === 'seal' ? this.#split(draft.body as SealBody, released, now) : draft,
     )
@@ -100,7 +103,8 @@ export class Holds {
   #firstHeld(family: Family, steps: StepSet, { by }: SealBody, heldFor: number, releasedTop: number): number {
     let first = Infinity
     for (const step of family.held?.keys() ?? []) if (step > releasedTop) first = Math.min(first, step)
-    if (by === 'progress' && this.#known.get(family) === family.firstAt) return first
+    const isComplete = by === 'progress' && this.#known.get(family) === family.firstAt
+    if (isComplete) return Math.min(first, this.#state.rates.axisUnknownFrom(family))
     const isWaiting = this.#waitOf(family)
     for (const step of steps.from(0))
       if (step > first || isWaiting(step, Math.max(step, heldFor))) return step
@@ -114,7 +118,9 @@ export class Holds {
       const reached = reachedBy(member, family)
       return reached === null && !isNew ? [] : { last, reached: reached ?? -1 }
     })
-    return (step, passedAt) => ranks.some(({ last, reached }) => reached < step && last <= passedAt)
+    const lacksX = this.#state.rates.axisUnknownFrom(family)
+    return (step, passedAt) =>
+      step >= lacksX || ranks.some(({ last, reached }) => reached < step && last <= passedAt)
   }
 }
 

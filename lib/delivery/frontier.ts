@@ -68,6 +68,7 @@ export class FrontierWatch {
   *#waits(from: number, below: number): Generator<void, void> {
     if (below <= from) return
     const { state, backend, senders, commit } = this.#options
+    while (state.rates.isPending(from, below)) yield
     const { latestAt } = state
     while (hasOpenRow(state, from, below, latestAt)) yield
     const { merge } = state.inside()

@@ -52,6 +52,8 @@ export function* inheritedChunks(ledger: Ledger, options: InheritOptions): Gener
 type Group = Batch['groups'][number]
 type Payload = Batch['payloads'][number]
 
+const STARTS_PASS = Buffer.from(JSON.stringify({ startsPass: true }))
+
 class Copier {
   readonly #state: State
   readonly #history: History
@@ -61,6 +63,7 @@ class Copier {
   readonly #joins = new Map<string, JoinedBody>()
   readonly #copies: Copies
   readonly #lastSeqs = new Map<Member, number>()
+  readonly #passes = new Map<Member, number>()
   /** The processes whose latest values were cut off, so that their states are not of the fork's history. */
   readonly #beyond = new Set<Member>()
 
@@ -143,8 +146,19 @@ class Copier {
       metrics,
       (metric) => group.values[i + group.count * shape.column.get(metric)!]!,
     )
+    this.#markPass(member, seq, time)
     const layout = this.#copies.layout(member, metrics, time)
     this.#copies.values(member, layout, step, group.weights?.[i] ?? NaN, time, row)
+  }
+
+  /** Without the mark, a rate would span the time of the discarded steps. */
+  #markPass(member: Member, seq: number, time: number): void {
+    const { rates } = this.#state
+    if (rates.all.size === 0) return
+    const pass = rates.passOf(member, seq)
+    if (pass !== (this.#passes.get(member) ?? pass))
+      this.#copies.payload(member, Kind.facts, time, STARTS_PASS)
+    this.#passes.set(member, pass)
   }
 
   #take(): Chunk {

@@ -13,7 +13,9 @@ import { StepSet } from '../state/steps.ts'
 import type { Point } from './point.ts'
 import { limitOf } from '../state/rows/surviving.ts'
 
-export const isMerged = (member: Member): boolean => isAccepted(member) && member.launch !== null
+/** A fork derives totals and rates by itself. */
+export const isMerged = (member: Member): boolean =>
+  isAccepted(member) && member.launch !== null && !member.isDerived
 
 /** Metrics whose points are kept together: those of a family, or one with `merge=`. */
 export interface Part {

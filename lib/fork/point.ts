@@ -11,6 +11,7 @@ import type { Family } from '../state/model.ts'
 import { familiesOf } from '../state/metric-ranges.ts'
 import type { LimitOf } from '../state/rewinds/axes.ts'
 import { limitUnder } from '../state/rewinds/cuts.ts'
+import { ownFamilies } from '../state/rows/rates.ts'
 import { limitOf } from '../state/rows/surviving.ts'
 import type { Cut, ForkBody } from '../state/types.ts'
 
@@ -40,9 +41,9 @@ export function* rewindToFork(ledger: Ledger, state: State, fork: ForkPoint): Ge
     pos: state.pos,
     launch: null,
     roles,
-    families: [...metrics.families].filter(({ role }) => !isLater(role)),
+    families: ownFamilies(metrics).filter(({ role }) => !isLater(role)),
     earlier: roles.flatMap((role) => timeline.rewindsOf(role)),
-    reaches: ({ launch }) => launch !== null && !isLater(launch.role),
+    reaches: ({ launch, isDerived }) => launch !== null && !isDerived && !isLater(launch.role),
     limitOf,
   }
   const { cut, warnings } = saved === null ? yield* atStep(scope, fork) : yield* atState(scope, saved, fork)

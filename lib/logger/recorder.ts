@@ -195,12 +195,12 @@ export class Recorder {
 
   define(metric: string, options: DefineOptions): void {
     this.#between('define', metric, () => {
-      const { best, merge, stepMetric } = options
+      const { best, rate = false, merge = rate ? 'sum' : undefined, stepMetric } = options
       const over = options.over === undefined ? undefined : overOf(options.over)
-      const { reduce = over && 'mean' } = options
+      const { reduce = rate ? 'sum' : over && 'mean' } = options
       const isKnown = (reduce === undefined || REDUCES.includes(reduce!))
         && (best === undefined || BESTS.includes(best)) && (merge === undefined || MERGES.includes(merge))
-        && (stepMetric === undefined || isName(stepMetric))
+        && (stepMetric === undefined || isName(stepMetric)) && typeof rate === 'boolean'
       const isEmpty = (reduce ?? best ?? merge ?? stepMetric) === undefined
       if (!isName(metric) || !isKnown || over === null || isEmpty) return false
       const unknown = over && this.#mesh !== undefined ? unknownDimension(metric, over, this.#mesh) : null
@@ -211,7 +211,7 @@ export class Recorder {
       if (best !== undefined) this.#shapes.defineBest(metric, best)
       return this.#payload(Kind.define, {
         metric, ...reduce && { reduce }, ...best && { best }, ...over && { over }, ...merge && { merge },
-        ...stepMetric && { stepMetric },
+        ...stepMetric && { stepMetric }, ...rate && { rate },
       })
     })
   }

@@ -142,6 +142,11 @@ export interface DefineOptions {
   merge?: MergeMode
   /** The metric to plot this one against, such as `epoch`. Values keep their steps. `_step` is the step. */
   stepMetric?: string
+  /**
+   * The metric is a count, such as tokens. It is summed over ranks and within a step, and yields the series
+   * `<metric>/total` and `<metric>/per_s`.
+   */
+  rate?: boolean
 }
 
 /** A path, the content as bytes, or a reference to data stored elsewhere. */

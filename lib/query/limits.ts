@@ -67,3 +67,5 @@ export const FOLLOW_RANGES_MAX = 4
 export const REPLACEMENTS_SHOWN_MAX = 3
 /** Records (bytes) in one reading that counts overwritten values. The aggregator sorts them in one slice. */
 export const OVERWRITES_BYTES_MAX = 16 * 1024 * 1024
+/** Derived rows in one ledger entry: about 2 MB. A fork's history may need several. */
+export const RATE_BATCH_ROWS = 50_000

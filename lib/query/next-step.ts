@@ -9,6 +9,7 @@ import type { RunState } from '../record/run-state.ts'
 import type { State } from '../state/index.ts'
 import type { Member } from '../state/model.ts'
 import { ANY_PASS, axesOf, axisOf, floorOf, type LimitOf } from '../state/rewinds/axes.ts'
+import { ownFamilies } from '../state/rows/rates.ts'
 import { limitOf } from '../state/rows/surviving.ts'
 import { cutAtStates } from './rewind/by-state.ts'
 import { stretchesOf, type Scope } from './rewind/core-scope.ts'
@@ -31,9 +32,9 @@ export function* nextStepAt(
   const { members, metrics, timeline } = state.inside()
   yield* applyMissingCuts(ledger, state)
   const { role } = saved
-  const families = [...metrics.families].filter((family) => family.role === role)
+  const families = ownFamilies(metrics).filter((family) => family.role === role)
   const earlier = timeline.rewindsOf(role)
-  const reaches: Scope['reaches'] = ({ launch }) => launch?.role === role
+  const reaches: Scope['reaches'] = ({ launch, isDerived }) => launch?.role === role && !isDerived
   const around = { ledger, state, pos: state.pos, launch: null, families, earlier }
   const scope: Scope = { ...around, roles: [role], reaches, limitOf }
   const cut = yield* cutAtStates(scope, [[saved]])

@@ -29,7 +29,7 @@ export class StepMetrics {
   constructor(ledger: Ledger, state: State, step: number) {
     this.#state = state
     this.#step = step
-    for (const record of recordsAt(ledger, state, step)) {
+    for (const record of recordsAt(ledger, state, step).filter(({ member }) => !member.isDerived)) {
       for (const metric of record.shape.metrics) {
         const byRank = this.#records.get(metric) ?? new Map<Rank, Shaped[]>()
         const rank = record.member.rank!

@@ -149,11 +149,12 @@ function asSummary(found: FoundRun, shown: ShownStatus): RunSummary {
     params: Object.fromEntries(params.map(({ key, value }) => [key, value])),
     summary: Object.fromEntries(summary.map(({ key, value }) => [key, value])),
     ...(others && { others: Object.fromEntries(others.map(({ key, value }) => [key, value])) }),
-    metrics: metrics.map(({ role, step, value, best, goal, stepMetric }, at) => ({
+    metrics: metrics.map(({ role, step, value, overall, best, goal, stepMetric }, at) => ({
       metric: names[at]!,
       ...(roles !== undefined && { role }),
       step,
-      value,
+      value: overall ?? value,
+      ...(overall !== undefined && { isOverall: true as const }),
       ...(best && { best }),
       ...(goal && { goal }),
       ...(stepMetric && { stepMetric }),

@@ -106,6 +106,7 @@ export interface Bodies {
     metric: string; reduce?: Reduce; best?: Best; over?: string[]; merge?: MergeMode; stepMetric?: string
     /** From an integration, for an exact name. Any `reduce` that matches the name takes precedence. */
     defaultReduce?: Reduce
+    rate?: true
   }
   /**
    * `rule` and `awaits` are absent in records of earlier versions, which are read as before. A state applies
@@ -148,6 +149,8 @@ export interface Bodies {
     isReading?: true
     /** The process has made an optimizer step since it loaded a state. */
     isTraining?: true
+    /** Only in a fork's copy of a process, which has no rewinds: the original went back here. */
+    startsPass?: true
     /** The Comet drop-in adds fields that begin with `comet` (docs/contributing/backends.md). */
     [field: `comet${string}`]: unknown
   }
@@ -315,6 +318,8 @@ export interface Origin {
   mesh?: Mesh
   /** It is no process of this run: a fork has copied its values from the parent. */
   inherited?: Inheritance
+  /** It is no process: the aggregator stores the total and the rate of this metric under it. */
+  derivedFrom?: string
   /** Row-major position in `mesh`. Absent if it equals `rank`; a permuted `DeviceMesh` sets it. */
   meshIndex?: number
 }

@@ -379,10 +379,14 @@ export interface MetricStatus {
   expected: number
   sealed: boolean
   /** The newest sealed row, while the row above still lacks ranks. */
-  lastSealed?:
-    Omit<MetricStatus, 'metric' | 'role' | 'sealed' | 'lastSealed' | 'best' | 'goal' | 'stepMetric'>
+  lastSealed?: Omit<
+    MetricStatus,
+    'metric' | 'role' | 'sealed' | 'lastSealed' | 'best' | 'overall' | 'goal' | 'stepMetric'
+  >
   /** The best closed row, where `define` said what is best; absent while it is being recomputed. */
   best?: { step: number; value: number }
+  /** Of a rate: the run's own count per second of its own training. It stands for the run in lists. */
+  overall?: number
   /** Whether the lowest or the highest value is best, if `define` declared it. */
   goal?: 'min' | 'max'
   /** The metric that is its x axis, if `define` declared one. */

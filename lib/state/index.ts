@@ -9,12 +9,11 @@
 import { messageOf, RankzeroError } from '../base/errors.ts'
 import { WORLD_SIZE_MAX } from '../base/limits.ts'
 import { AMEND_AFTER_MS, AMEND_ROWS_MAX, DAMAGES_MAX } from './limits.ts'
-import { Kind, type Origin } from '../record/index.ts'
+import type { Origin } from '../record/index.ts'
 import type { LoggedNonfinite } from '../record/nonfinite.ts'
 import type { HealthStatus, MetricStatus, NodeStatus, ParamStatus } from '../record/run-status.ts'
 import { Alerts } from './metadata/alerts.ts'
 import { Archives } from './membership/archive.ts'
-import { isOtherTraining } from './membership/restarts.ts'
 import { Artifacts } from './metadata/artifacts.ts'
 import { closeRows } from './rows/close-rows.ts'
 import { releaseRows, releasesAll } from './rows/held-rows.ts'
@@ -34,10 +33,10 @@ import { Metrics } from './metrics.ts'
 import { isOver, type Family, type Member } from './model.ts'
 import { applySkip, noteLast, noteStored } from './membership/last-record.ts'
 import { Params } from './metadata/params.ts'
-import { sectionsOf, takeCometFacts } from './comet-facts.ts'
-import { jsonOf, sumOf } from './payload.ts'
+import { addWarnings, takeLayout, takePayloads, type PayloadTargets } from './take-payloads.ts'
 import { Present } from './membership/present.ts'
-import { PoolRanks, roleOf } from './membership/roles.ts'
+import { PoolRanks } from './membership/roles.ts'
+import { Rates } from './rows/rates.ts'
 import { Repeats } from './rows/repeats.ts'
 import { markRestored } from './rows/restored.ts'
 import { RowStream, type TakeRows } from './rows/row-stream.ts'
@@ -46,7 +45,7 @@ import { RunMetadata } from './metadata/run-metadata.ts'
 import { SavedSteps } from './metadata/saved-steps.ts'
 import { sealsAll, sealsDue } from './rows/seal.ts'
 import { Summaries } from './rows/summaries.ts'
-import { RowWarnings, takeStepFacts } from './rows/warnings.ts'
+import type { RowWarnings } from './rows/warnings.ts'
 import { Systems } from './metadata/system-metrics.ts'
 import { Timeline, type Surroundings } from './rewinds/timeline.ts'
 import type {
@@ -102,6 +101,7 @@ export class State {
   private readonly catalogue = new Metrics()
   readonly timeline = new Timeline()
   readonly summaries = new Summaries(this.catalogue)
+  readonly rates = new Rates(this.catalogue)
   private readonly repeats = new Repeats(this.catalogue.merges)
   private readonly merge: Merge
   /** Of the entry that is being applied. */
@@ -125,7 +125,7 @@ export class State {
 
   /** In order of pos, once durable. `decoded` spares the work when the caller has read the blob anyway. */
   apply(entry: Entry, decoded?: Batch): void {
-    this.pos = this.summaries.pos = this.timeline.pos = entry.pos
+    this.pos = this.summaries.pos = this.rates.pos = this.timeline.pos = entry.pos
     this.at = entry.at
     this.firstAt ||= entry.at
     if (entry.at > this.latestAt) this.latestAt = entry.at
@@ -169,7 +169,7 @@ export class State {
         if (this.endedAt !== null) this.runEnded(body, entry.at)
         return
       case 'overwrites': this.overwrites = body; return
-      case 'row-reports': return this.reported(body)
+      case 'row-reports': return addWarnings(this, body)
       case 'comet-writer': return this.comet?.chooseWriter(this.roster, body)
       case 'fork': this.fork = body; return
       case 'aside': this.aside.push(body); return
@@ -232,9 +232,10 @@ export class State {
     const seals = sealsDue({ members, launches, metrics, repeats, options, openBytes, now, woke })
     const { amended, amendedAt } = this.merge
     const due = amended >= AMEND_ROWS_MAX || now - Math.max(amendedAt, woke) >= AMEND_AFTER_MS
-    if (seals.length > 0 && this.passesRewind()) return [...verdicts, ...this.amends(now), ...seals]
+    const amends = this.rates.delaysAmends ? [] : this.amends(now)
+    if (seals.length > 0 && this.passesRewind()) return [...verdicts, ...amends, ...seals]
     const again = options.ascends === true ? repeatsDue(metrics, now, false) : []
-    return [...verdicts, ...seals, ...due ? this.amends(now) : [], ...again]
+    return [...verdicts, ...seals, ...due ? amends : [], ...again]
   }
 
   /**
@@ -251,6 +252,11 @@ export class State {
     const isSettled = seals.length + amends.length === 0
     if (isSettled && this.options.ascends === true) return repeatsDue(this.catalogue, now, true)
     return this.passesRewind() ? [...amends, ...seals] : [...seals, ...amends]
+  }
+
+  /** The run drains or has ended. */
+  get isEnding(): boolean {
+    return ['draining', 'ended'].includes(String(this.session['state']))
   }
 
   /** New steps follow steps that were logged again. Trackers need those first, to get the steps in order. */
@@ -296,7 +302,11 @@ export class State {
   /** The newest row of each metric, in order of first appearance. */
   metrics(limit: number): MetricStatus[] {
     return this.catalogue.list.slice(0, limit)
-      .map((metric) => metricView(metric, this.merge, this.catalogue, this.roster.roles.get(metric.role)!))
+      .map((metric) => {
+        const view = metricView(metric, this.merge, this.catalogue, this.roster.roles.get(metric.role)!)
+        const overall = this.rates.overallOf(metric)
+        return view === null || overall === null ? view : { ...view, overall }
+      })
       .filter((view) => view !== null)
   }
 
@@ -314,7 +324,7 @@ export class State {
   /** @param activity What probes show, by role. Only a live aggregator knows it. */
   health(now: number, activity: HealthFacts['activity'] = new Map()): HealthStatus {
     const { roster: members, woke, options: { joinTimeoutMs } } = this
-    const over = ['draining', 'ended'].includes(String(this.session['state']))
+    const over = this.isEnding
     const [findings, isPartial] = [this.findings.list(), this.session['status'] === 'partial']
     return this.wellbeing.view({
       members, now, woke: woke ?? -Infinity, joinTimeoutMs, over, isPartial, findings, activity,
@@ -337,11 +347,12 @@ export class State {
     return this.systems.view()
   }
 
-  /** Of an agent's own instance, which nothing waits for. */
-  isOfAgent(entry: Entry): boolean {
+  /** Of an agent's own instance, or of derived values. The end of a run waits for neither. */
+  isIncidental(entry: Entry): boolean {
     const body = entry.type === 'note' ? entry.body as Partial<Notes['joined'] & EndedBody> | null : null
     const instance = entry.type === 'batch' ? entry.instance : body?.origin?.instance ?? body?.instance ?? ''
-    return this.roster.get(instance)?.unpack().origin.role === 'agent'
+    const member = this.roster.get(instance)
+    return member !== undefined && (member.isDerived || member.unpack().origin.role === 'agent')
   }
 
   /** Frees what has been unpacked, unless a rewind that is being resolved holds stretches of it. */
@@ -362,11 +373,13 @@ export class State {
     if (!(body.origin.worldSize <= WORLD_SIZE_MAX)) throw new Error('its world size is too large')
     const member = this.roster.join(body, at)
     if (member !== null) member.edit().pos = this.pos
-    const isOwn = body.origin.inherited === undefined
+    const isOwn = body.origin.inherited === undefined && body.origin.derivedFrom === undefined
     if (isOwn && this.roster.isMain(body.origin)) this.eventLog.joined(body.origin.role, at)
     if (isOwn && member !== null) this.present.joined(body.origin.role, member.index)
-    if (member !== null) for (const layout of body.layouts ?? []) this.layout(member, 0, { ...layout })
-    if (member?.rank) this.release(this.timeline.launches.join(member, body.launches !== true))
+    for (const layout of body.layouts ?? []) if (member) takeLayout(this.targets(), member, 0, { ...layout })
+    const placed = member?.rank ? this.timeline.launches.join(member, body.launches !== true) : []
+    if (member?.isDerived) this.rates.joined(member)
+    else this.release(placed)
   }
 
   private runEnded({ endedAt }: Notes['session'], at: number): void {
@@ -448,6 +461,7 @@ export class State {
   }
 
   private readonly rewound = (family: Family, step: number): void => {
+    this.rates.rewound(family, step)
     if (family.sealed.top < Math.max(0, step)) return
     this.rewoundTops.set(family, family.sealed.top)
     this.savedSteps.invalidate()
@@ -468,7 +482,8 @@ export class State {
     const points = admit(member, entry, batch)
     dropStoredWaiting(member)
     if (batch === null) return
-    this.payloads(member, batch, from)
+    if (member.isDerived) return this.derived(member, entry, batch, from)
+    takePayloads(this.targets(), member, batch, from, this.at)
     takeCalls(this.calls, member, batch, from)
     noteLast(member, batch)
     if (member.launch !== null) member.launch.span = null
@@ -482,11 +497,20 @@ export class State {
     } else this.take(member, batch, from, entry.at)
   }
 
+  private derived(writer: Member, { pos, at }: Entry, batch: Batch, from: number): void {
+    const groups = shapedGroups(writer, batch, from)
+    noteStored(this.roster, writer, pos, batch)
+    this.timeline.take(writer, batch, groups, from, this.surroundings())
+    this.merge.take(writer, batch, groups, from, at)
+    this.rates.written(writer, batch)
+  }
+
   /** Of an accepted member. */
   private take(member: Member, batch: Batch, from: number, at: number): void {
     const groups = shapedGroups(member, batch, from)
     this.timeline.take(member, batch, groups, from, this.surroundings())
     this.merge.take(member, batch, groups, from, at)
+    if (this.rates.all.size > 0) this.rates.logged(groups)
     if (this.options.values !== false && !isInherited(member)) this.wellbeing.take(member, batch, from)
   }
 
@@ -506,55 +530,9 @@ export class State {
     if (++this.damageCount <= DAMAGES_MAX) this.damages.push(what)
   }
 
-  private payloads(member: Member, batch: Batch, from: number): void {
-    const details = member.edit()
-    for (const { seq, kind, time, body: bytes } of batch.payloads) {
-      if (seq < from) continue
-      // Text stays in the ledger: it is counted, never parsed.
-      if (kind === Kind.text) {
-        details.textLines++
-        continue
-      }
-      const body = jsonOf(bytes)
-      if (kind === Kind.facts && member.seat !== null) {
-        // An agent's alert belongs to the lowest rank of its node.
-        const { role: { name: role }, rank } = member.seat
-        this.alerts.take(body, { role, rank, calledAt: time + member.clock.offset, at: this.at })
-        this.reported(takeStepFacts(this.catalogue, member, seq, body))
-        takeCometFacts(this, { merge: this.merge, metrics: this.catalogue }, member, body, this.at)
-      }
-      if (kind === Kind.params) this.comet?.takeParams(member, body)
-      if (kind === Kind.params) this.collapsed.set(member, body.params, sectionsOf(body))
-      else if (kind === Kind.lost) details.lostInBand += sumOf(body.points)
-      else if (kind === Kind.refused) details.refused += sumOf(body.values)
-      else if (kind === Kind.event) this.events.push({ instance: member.instance, seq, time, event: body })
-      else if (kind === Kind.end) details.end = body
-      else if (kind === Kind.artifact) this.artifacts.take(member, seq, time, body)
-      else this.declared(member, seq, kind, body)
-    }
-  }
-
-  private declared(member: Member, seq: number, kind: number, body: Record<string, unknown>): void {
-    if (kind === Kind.define) this.catalogue.merges.declare(member, seq, body, this.roster.list)
-    if (kind === Kind.resume) this.catalogue.merges.resumed(member, seq, body)
-    if (kind === Kind.layout) this.layout(member, seq, body)
-    else if (kind === Kind.define) this.catalogue.declare(member, seq, body)
-    else if (kind === Kind.open) {
-      member.edit().open = isOtherTraining(member, body) ? { ...body, isOtherTraining: true } : body
-      this.collapsed.set(member, body['config'])
-    } else this.runMetadata.take(member, seq, kind, body)
-  }
-
-  private layout(member: Member, seq: number, { id, names }: Record<string, unknown>): void {
-    if (typeof id !== 'number' || !Array.isArray(names) || member.layouts.has(id)) return
-    const { origin } = member.unpack()
-    const shape = origin.role === 'agent' ? this.systems.metrics.shape(names.map(String), origin.worldSize)
-      : this.catalogue.shape(names.map(String), origin.worldSize, roleOf(origin))
-    member.layouts.set(id, { shape, from: seq })
-  }
-
-  private reported(reports: Notes['row-reports']): void {
-    if (reports.length > 0) (this.rowWarnings ??= new RowWarnings()).add(reports)
+  private targets(): PayloadTargets {
+    const { catalogue: metrics, merge, collapsed: params, systems } = this
+    return { state: this, metrics, merge, params, systems }
   }
 
   private ended(body: EndedBody): void {

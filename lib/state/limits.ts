@@ -95,3 +95,5 @@ export const CALL_RUNS_MIN = 16
 export const REPEAT_ROWS_FREE = 256
 /** … and so many more for each one that has changed. Its files then grow no faster than the changes. */
 export const REPEAT_ROWS_PER_CHANGE = 8
+/** Changes of a count that are kept apart until its total is derived. A reading spans far fewer entries. */
+export const RATE_CHANGES_MAX = 1000

@@ -8,6 +8,7 @@
  */
 import { SNAPSHOT_METRICS_MAX, SNAPSHOT_METRICS_MIN, SNAPSHOT_VALUES_MAX } from './limits.ts'
 import { BESTS, DEFAULT_ROLE, REDUCES, type Best, type Reduce } from '../record/index.ts'
+import { globMatcher } from '../record/glob.ts'
 import { isAutomatic } from './rewinds/axes.ts'
 import { BlockTable } from './rows/block-table.ts'
 import { Declared } from './declared.ts'
@@ -59,6 +60,14 @@ export class Metrics {
   /** Without a role: the metric of the role that was first to use the name. */
   get(name: string, role?: string): Metric | undefined {
     return role === undefined ? this.firsts.get(name) : this.scopes.get(role)?.byName.get(name)
+  }
+
+  /** The role's metrics with this name or pattern. */
+  matching(glob: string, role: string): Metric[] {
+    const { byName } = this.scope(role)
+    if (!glob.includes('*')) return [byName.get(glob) ?? []].flat()
+    const matches = globMatcher(glob)
+    return [...byName.values()].filter(({ name }) => matches(name))
   }
 
   /** The shape of these names in this order; equal lists of instances of one role share it. */
@@ -189,7 +198,7 @@ export class Metrics {
     return axis === name || axis === STEP_AXIS ? null : axis
   }
 
-  isAxis({ name, role }: Metric): boolean {
+  isAxis({ name, role }: Pick<Metric, 'name' | 'role'>): boolean {
     return this.scope(role).axes.has(name)
   }
 

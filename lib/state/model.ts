@@ -296,6 +296,8 @@ export class Member {
   declare isStandby?: true
   /** A fork has copied its values from the parent run. */
   readonly isInherited: boolean
+  /** See `Origin.derivedFrom`. It is in `Members.list`, but in no role and not among the recent ones. */
+  readonly isDerived: boolean
   /** A client from before `Origin.rewindRules` wrote its records (rewinds/old-rules.ts). */
   readonly hasOldRules: boolean
   /** How many jobs its role had before the job of this process (`Origin.follows`). Null if unknown. */
@@ -325,6 +327,7 @@ export class Member {
     this.startedAt = startedAt
     this.isChild = shared === true
     this.isInherited = inherited !== undefined
+    this.isDerived = body.origin.derivedFrom !== undefined
     this.hasOldRules = body.origin.rewindRules === undefined
     this.job = this.isInherited ? null : body.origin.follows?.jobs ?? null
     this.details = newDetails(body, at)

@@ -260,6 +260,8 @@ export interface InstanceBooks {
   state: MemberState
   /** Its points were copied from the parent of this fork. */
   inherited?: true
+  /** It is no process, but holds the total and the rate of this metric. */
+  derivedFrom?: string | undefined
   /** logged = admitted + lost + pending, unless `missing` says otherwise. */
   logged: number
   admitted: number

@@ -77,7 +77,8 @@ export function metricView(metric: Metric, merge: Merge, metrics: Metrics, role:
     const isPool = (rank: number): boolean => role.ranks.get(rank)?.isPool === true
     const pooled = hasPool ? sample.ranks.subarray(0, sample.n).filter(isPool).length : 0
     const launch = closed !== null ? closed.launch : merge.pickedLaunch()
-    return { ...shown, expected: launch?.isElastic ? sample.n : ranksLogging(family, launch) + pooled }
+    const isOpen = launch === null || launch.isElastic === true
+    return { ...shown, expected: isOpen ? sample.n : ranksLogging(family, launch) + pooled }
   }
   const row = rowOf(sealed ? newest : null)
   const before = !sealed && newest !== null && row.count < row.expected && { lastSealed: rowOf(newest) }

@@ -19,6 +19,8 @@ export interface RunLine extends Omit<ListedRun, 'verdict'>, RunOutline {
     role?: string
     step: number
     value: number | string | null
+    /** `value` is the rate of the whole run. */
+    isOverall?: true
     best?: number
     bestStep?: number
     /** The direction that `define(best=...)` declared. */

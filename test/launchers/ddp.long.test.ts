@@ -64,6 +64,24 @@ function expectTrained({ code, stdout, stderr }: Ended, steps: number): void {
   expect(place.status()).toMatchObject({ status: 'finished', ranks: RANKS, failed: [] })
 }
 
+it('the language model continues its total of tokens from a checkpoint', async ({ onTestFinished }) => {
+  const own = launcherPlace({ RANKZERO_KEY: 'lm' }, WheelPlace)
+  onTestFinished(() => own.dispose())
+  const torchrun = [PYTHON, '-m', 'torch.distributed.run', '--standalone', '--nproc-per-node=2']
+  for (const steps of ['8', '12']) {
+    const script = [join(EXAMPLES, 'language-model/train.py'), '--save-every', '5', '--steps', steps]
+    const { code, stderr } = await own.run(['run', '--resume', 'allow', '--', ...torchrun, ...script])
+    expect(code, stderr).toBe(0)
+  }
+  const rowsOf = (metric: string) => own.rows('latest', '--metric', metric)
+  let total = 0
+  const totals = rowsOf('tokens').map(({ value }) => (total += Number(value)))
+  expect(totals).toHaveLength(12)
+  expect(rowsOf('tokens/total').map(({ value }) => value)).toEqual(totals)
+  expect(rowsOf('tokens/per_s').map(({ step }) => step)).toEqual([1, 2, 3, 4, 6, 7, 8, 9, 10, 11])
+  expect(own.audit()).toMatchObject({ balanced: true, complete: true })
+})
+
 describe('the digits under DDP', () => {
   afterEach(() => place?.dispose())
 

@@ -112,8 +112,8 @@ export function finalRows(desk: Desk): Brief[] {
   const shown = desk.state.metrics(100)
   expect(shown.map(({ metric }) => metric).sort()).toEqual([...last.keys()])
   for (const view of shown) {
-    // A row has neither the metric's best value nor its direction.
-    const ignored = { best: null, goal: null }
+    // A row has none of the fields that describe the whole metric.
+    const ignored = { best: null, goal: null, overall: null, stepMetric: null }
     expect({ ...last.get(view.metric), ...ignored }).toMatchObject({ ...view, ...ignored })
   }
   expect(desk.restart().state.metrics(100)).toEqual(shown)

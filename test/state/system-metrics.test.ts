@@ -82,7 +82,7 @@ describe('system metrics', () => {
   test('do not stir a run: their entries are known as such', () => {
     const [agent] = sample()
     desk.end(agent!)
-    const quiet = desk.ledger.list.filter((entry) => desk.state.isOfAgent(entry))
+    const quiet = desk.ledger.list.filter((entry) => desk.state.isIncidental(entry))
     expect(quiet.map((entry) => entry.type === 'note' ? entry.kind : 'batch').sort())
       .toEqual(['batch', 'batch', 'batch', 'ended', 'joined', 'joined', 'joined'])
   })

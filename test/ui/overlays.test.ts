@@ -11,7 +11,8 @@ import { linkOf, USUAL, viewOf, type View } from '../../lib/ui/model/core-link.t
 import { inSight, mostCommonFirst } from '../../lib/ui/model/core-list.ts'
 import { marksOf } from '../../lib/ui/model/core-marks.ts'
 import { fencesOf } from '../../lib/ui/model/core-outliers.ts'
-import { globMatcher, parseSearch } from '../../lib/ui/model/core-search.ts'
+import { globMatcher } from '../../lib/record/glob.ts'
+import { parseSearch } from '../../lib/ui/model/core-search.ts'
 import { cutOf, newColumns } from '../../lib/ui/model/core-series.ts'
 import { loadOfSpan, type Load } from '../../lib/ui/model/core-span.ts'
 

@@ -7,7 +7,7 @@ import type { Family, Member, Metric } from '../../state/model.ts'
 import type { RowReport } from '../../state/types.ts'
 import { REPLACEMENT_NOTICE_AFTER_MS, ROW_CHECK_INTERVAL_MS } from '../limits.ts'
 import type { Part } from '../part.ts'
-import { LedgerTask, type TaskOptions } from '../storage/ledger-tasks.ts'
+import { asNote, LedgerTask, type TaskOptions } from '../storage/ledger-tasks.ts'
 
 /** The index of the first process of the present job. */
 const firstMemberOf = ({ roster }: State): number => roster.ends.at(-1)?.members ?? 0
@@ -32,11 +32,10 @@ export class RowChecks implements Part {
     this.#firstMember = firstMemberOf(options.state)
     this.#checkedAt = options.clock()
     this.#task = new LedgerTask(options, {
-      kind: 'row-reports',
       what: 'check the rows',
       due: () => Math.min(1, this.#reports.length + this.#unread.length),
       isUrgent: () => false,
-      read: () => this.#read(),
+      read: () => asNote(options, 'row-reports', this.#read()),
     })
   }
 

@@ -1,5 +1,5 @@
 /**
- * Work that reads the ledger and stores its result in a note: resolving rewinds, and recomputing last and
+ * Work that reads the ledger and appends its result, such as resolving rewinds, or recomputing last and
  * best values. It reads in short slices and pauses between readings, so that no acknowledgement is late.
  */
 import { setImmediate } from 'node:timers/promises'
@@ -9,6 +9,7 @@ import { messageOf } from '../../base/errors.ts'
 import { printable } from '../../base/printable.ts'
 import type { Notice } from '../../journal/notices.ts'
 import { NotFetched, whenFetched } from '../../ledger/fetcher.ts'
+import type { EntryDraft } from '../../ledger/index.ts'
 import { countOverwrites, needsCounting } from '../../query/overwrites.ts'
 import { checkCut } from '../../query/rewind/core-check.ts'
 import { nextRewind, noteOf, resolveRewind } from '../../query/rewind/index.ts'
@@ -27,27 +28,26 @@ export interface TaskOptions {
   report: (line: string) => void
 }
 
-interface Task<Kind extends keyof Notes> {
-  kind: Kind
+interface Task {
   /** For an error message. */
   what: string
-  /** How many notes are needed. */
+  /** How many readings are needed. */
   due: () => number
   /** Whether rows wait for it, so that it must not rest. */
   isUrgent: () => boolean
-  read: () => Generator<void, Notes[Kind]>
+  read: () => Generator<void, EntryDraft[]>
 }
 
-export class LedgerTask<Kind extends keyof Notes = keyof Notes> implements Part {
+export class LedgerTask implements Part {
   readonly #options: TaskOptions
-  readonly #task: Task<Kind>
+  readonly #task: Task
   #reading: Promise<void> | null = null
   #restUntil = 0
   #isClosed = false
   /** Until then it waits for a bucket that is unavailable, by the monotonic clock. */
   #deadline = Infinity
 
-  constructor(options: TaskOptions, task: Task<Kind>) {
+  constructor(options: TaskOptions, task: Task) {
     this.#options = options
     this.#task = task
   }
@@ -70,6 +70,15 @@ export class LedgerTask<Kind extends keyof Notes = keyof Notes> implements Part 
     await this.finish()
     while (this.#task.due() > 0 && !this.#isClosed && monotonicMs() < deadline) {
       await sleep(TASK_RETRY_MS)
+      await this.finish()
+    }
+  }
+
+  /** `finish`, and again for as long as each reading appends something. */
+  async catchUp(): Promise<void> {
+    const { state } = this.#options
+    for (let pos = -1; pos < state.pos && this.#task.due() > 0;) {
+      pos = state.pos
       await this.finish()
     }
   }
@@ -100,13 +109,15 @@ export class LedgerTask<Kind extends keyof Notes = keyof Notes> implements Part 
   }
 
   async #read(): Promise<void> {
-    const { committer, clock } = this.#options
+    const { committer } = this.#options
     const reading = this.#task.read()
     for (let until = monotonicMs() + SUMMARY_SLICE_MS; !this.#isClosed;) {
-      const { done, value: body } = reading.next()
+      const { done, value: drafts } = reading.next()
       if (done === true) {
-        const { kind } = this.#task
-        return new Promise((resolve) => committer.push({ type: 'note', kind, body, at: clock() }, resolve))
+        const committed = drafts.map(
+          (draft) => new Promise<void>((resolve) => committer.push(draft, resolve)),
+        )
+        return void (await Promise.all(committed))
       }
       if (monotonicMs() < until) continue
       await setImmediate()
@@ -115,23 +126,31 @@ export class LedgerTask<Kind extends keyof Notes = keyof Notes> implements Part 
   }
 }
 
+/** A reading whose result is one note. */
+export function* asNote<Kind extends keyof Notes>(
+  { clock }: TaskOptions,
+  kind: Kind,
+  reading: Generator<void, Notes[Kind]>,
+): Generator<void, EntryDraft[]> {
+  const body = yield* reading
+  return [{ type: 'note', kind, body, at: clock() }]
+}
+
 /** After closed rows have changed (state/rows/summaries.ts). */
 export const summarizer = (options: TaskOptions): LedgerTask =>
   new LedgerTask(options, {
-    kind: 'summary',
     what: 'recompute last and best values',
     due: () => Math.min(1, options.state.summaries.stale.size),
     isUrgent: () => false,
-    read: () => summarize(options.committer.ledger, options.state),
+    read: () => asNote(options, 'summary', summarize(options.committer.ledger, options.state)),
   })
 
 export const overwriteCounter = (options: TaskOptions): LedgerTask =>
   new LedgerTask(options, {
-    kind: 'overwrites',
     what: 'count the replaced values',
     due: () => Number(needsCounting(options.state)),
     isUrgent: () => false,
-    read: () => countOverwrites(options.committer.ledger, options.state),
+    read: () => asNote(options, 'overwrites', countOverwrites(options.committer.ledger, options.state)),
   })
 
 /** `notices` gets one line for each rewind that has something to say. */
@@ -168,10 +187,9 @@ export function rewinder(options: TaskOptions, notices: Notice[]): LedgerTask {
     }
   }
   return new LedgerTask(options, {
-    kind: 'cut',
     what: 'rewind the run',
     due: () => state.timeline.unresolved.size,
     isUrgent: () => state.timeline.awaitsCut,
-    read,
+    read: () => asNote(options, 'cut', read()),
   })
 }

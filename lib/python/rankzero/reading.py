@@ -419,7 +419,8 @@ def _last_of(status: dict[str, Any]) -> list[tuple[str, Any]]:
     last: dict[str, Any] = {}
     for each in status["metrics"]:
         name = each["metric"]
-        last["%s/role/%s" % (name, each.get("role")) if name in last else name] = each["value"]
+        value = each.get("overall", each["value"])
+        last["%s/role/%s" % (name, each.get("role")) if name in last else name] = value
     return list(last.items())
 
 

@@ -353,7 +353,7 @@ class Run:
     def define(
         self, metric: str, reduce: Optional[str] = None, best: Optional[str] = None,
         over: Union[str, Sequence[str], None] = None, merge: Optional[str] = None,
-        step_metric: Optional[str] = None,
+        step_metric: Optional[str] = None, rate: bool = False,
     ) -> None:
         """Sets how a metric is reduced over ranks and within a step, its best value and its x axis.
 
@@ -367,6 +367,8 @@ class Run:
                 default), `mean`, `sum`, `min` or `max`.
             step_metric: The name of the metric to plot this one against, such as `epoch`. Values keep their
                 steps. `_step` selects the step again.
+            rate: Whether the metric is a count, such as tokens. It is then summed over ranks and within a
+                step, and yields the series `<metric>/total` and `<metric>/per_s`.
         """
         raise NotImplementedError
 

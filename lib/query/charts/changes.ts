@@ -60,7 +60,8 @@ export type Changes = (family: Family) => StepRange[]
 export function marksOf(history: History): Marks {
   const { pos, members, metrics } = history
   const shapes = new Map(metrics.shapes.map((shape): [Shape, number[]] => [shape, []]))
-  for (const member of members.recent) {
+  const active = [...members.recent, ...members.derived]
+  for (const member of active) {
     const { index } = member
     const { records, stretches } = member.unpack()
     for (const [shape, count] of records) {
@@ -70,7 +71,7 @@ export function marksOf(history: History): Marks {
   const views = metrics.list.map((metric) => [metric.id, viewKey(history, metric)] as const)
   return {
     pos,
-    members: Object.fromEntries(members.recent.map((member) => [member.index, memberMark(member)])),
+    members: Object.fromEntries(active.map((member) => [member.index, memberMark(member)])),
     shapes: [...shapes.values()],
     families: [...metrics.families].map((family) => familyMark(family)),
     views: Object.fromEntries(views.filter((entry): entry is [number, string] => entry[1] !== undefined)),

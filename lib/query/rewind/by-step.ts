@@ -102,7 +102,8 @@ function launchesFrom({ state, limitOf }: Scope, { families }: Axis, last: numbe
   }
   const launches = [...found.keys()].sort((a, b) => a.order - b.order)
   const order = (launches.find((launch) => found.get(launch)) ?? launches.at(-1))?.order ?? 0
-  return [...new Set(state.roster.list.flatMap(({ launch }) => launch ?? []))].filter(
+  const processes = state.roster.list.filter(({ isDerived }) => !isDerived)
+  return [...new Set(processes.flatMap(({ launch }) => launch ?? []))].filter(
     (launch) =>
       launch.order >= order || launch.kind === 'pool' || !families.some(({ role }) => role === launch.role),
   )

@@ -9,6 +9,7 @@ import type { Rewind } from '../../state/model.ts'
 import { ANY_PASS } from '../../state/rewinds/axes.ts'
 import { NO_CUT, resolvedOf } from '../../state/rewinds/cuts.ts'
 import { firstCallOf } from '../../state/rewinds/rollbacks.ts'
+import { ownFamilies } from '../../state/rows/rates.ts'
 import type { Cut, CutBody } from '../../state/types.ts'
 import { cutAtStates } from './by-state.ts'
 import { cutAtStep } from './by-step.ts'
@@ -74,7 +75,7 @@ function scopeOf(ledger: Ledger, state: State, rewind: Rewind): Scope {
     (pass === ANY_PASS && member.launch === launch) || reaches(member, pass)
       ? before(family, member, pass)
       : -1
-  const families = [...metrics.families].filter(({ role }) => role === launch.role)
+  const families = ownFamilies(metrics).filter(({ role }) => role === launch.role)
   return { ledger, state, pos: state.pos, launch, roles: [launch.role], families, earlier, reaches, limitOf }
 }
 

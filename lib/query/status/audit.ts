@@ -112,7 +112,7 @@ function entriesBooks(
   books: readonly InstanceBooks[], name: string, state: State,
 ): Audit['backends'][number] {
   const { delivered, rejected, resent } = state.standing(name)
-  const admitted = books.reduce((total, one) => total + one.admitted, 0)
+  const admitted = books.reduce((total, one) => total + (one.derivedFrom ? 0 : one.admitted), 0)
   const pending = admitted - delivered - rejected
   return { name, delivered, thinned: 0, superseded: 0, rejected, pending, resent }
 }

@@ -230,7 +230,9 @@ function mainStreamOf(backend: string, state: State, total: BooksStatus): [strea
   if (takesFilesOnly(backend)) return [sideStreamOf(backend, 'assets'), 0]
   if (isOfEvents(backend)) return [sideStreamOf(backend, 'events'), state.eventLog.events.length]
   if (isOfEntries(backend)) return [backend, total.admitted]
-  return [backend, total.merged + total.open + pendingPoints(state, backend)]
+  const { derived } = state.roster
+  const { merged, open } = derived.length === 0 ? total : totalOf(state.books(derived), [total])
+  return [backend, merged + open + pendingPoints(state, backend)]
 }
 
 function versionsOf(state: State, { name, versionBytes: bytes }: OutboxView): BackendStatus['versions'] {

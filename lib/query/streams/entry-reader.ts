@@ -63,7 +63,8 @@ function advance(cursor: EntryCursor, entry: Entry, batch: Batch | null): [Origi
   if (entry.type === 'note' && entry.kind === 'session') cursor.session = factsOf(entry.body)
   if (entry.type === 'note' && entry.kind === 'joined') {
     const { origin, launches } = entry.body as Notes['joined']
-    origins.set(origin.instance, origin)
+    // A relay derives totals and rates by itself.
+    if (origin.derivedFrom === undefined) origins.set(origin.instance, origin)
     if (launches !== true) legacy.add(origin.instance)
   }
   const [instance, body] = bodyOf(entry, batch, new Layouts(cursor.layouts))

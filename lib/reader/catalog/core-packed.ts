@@ -9,7 +9,10 @@ import type { MetricStatus } from '../../record/run-status.ts'
 export type LastValue = Pick<
   MetricStatus,
   'metric' | 'role' | 'step' | 'value' | 'best' | 'goal' | 'stepMetric'
->
+> & {
+  /** `value` is the rate of the whole run, not that of `step`. */
+  isOverall?: true
+}
 
 /** A metric with zeros for its numbers, and their byte offset: step, value, best step and best value. */
 export type Slot = readonly [template: LastValue, offset: number]

@@ -21,6 +21,7 @@ export function booksOf(member: Member, open: number, aside: boolean): InstanceB
     instance, ...roleField(roleOf(details.origin)), rank: details.origin.rank, attempt: attemptOf(member),
     state, admitted, duplicates,
     underway: details.ended?.underway ?? 0, ...isInherited(member) && { inherited: true as const },
+    ...member.isDerived && { derivedFrom: details.origin.derivedFrom },
     ...logging(member, aside), refused: Math.max(refused, details.ended?.refused ?? 0),
     holes: holesOf(member), ...details.unmatched !== undefined && { unmatched: details.unmatched },
     local: { delivered, superseded, rejected, pending: open + held },
@@ -33,6 +34,7 @@ function logging(member: Member, aside: boolean): Logging {
   const details = member.unpack()
   const { soft } = member
   const { admitted, ended } = details
+  if (member.isDerived) return { logged: admitted, lost: 0, pending: 0, missing: 0, estimated: false }
   const lost = Math.max(details.lostInBand, ended?.lost ?? 0) + details.lostSkipped
   const known = admitted + lost
   if (ended === null) {

@@ -55,6 +55,7 @@ export class Launches {
   /** `isLegacy`: its `joined` note is from a version without launches. Returns who has been placed. */
   join(member: Member, isLegacy: boolean): Member[] {
     const { role, isPool } = member.rank!
+    if (member.isDerived) return this.enter(member, newLaunch(member, member.unpack(), 'pool'))
     if (isPool) {
       const pool = this.pools.get(role.name) ?? newLaunch(member, member.unpack(), 'pool')
       this.pools.set(role.name, pool)

@@ -15,6 +15,7 @@
  * A process is no rival of the one that started it. A child that logs for its parent's rank lives beside it:
  * its points merge like those of a newer life; the rank is waited for and judged by the parent (`current`).
  */
+import { present } from '../../base/assert.ts'
 import { slackOf } from '../../base/cadence.ts'
 import { CLOCK_UNKNOWN_MS } from '../../agent/limits.ts'
 import { greatest } from '../../base/extremes.ts'
@@ -29,6 +30,8 @@ export class Members {
   readonly list: Member[] = []
   /** Those that are not archived (archive.ts), in the same order. */
   recent: Member[] = []
+  /** The writers of totals and rates. */
+  readonly derived: Member[] = []
   /** By ledger position: the first new seq of each batch that repeats stored records. */
   readonly resent = new Map<number, number>()
   /** Of workers, in order of joining. */
@@ -72,6 +75,7 @@ export class Members {
   /** null when it is known already: two HELLOs may share a commit. */
   join(note: Notes['joined'], at: number): Member | null {
     if (this.byInstance.has(note.origin.instance)) return null
+    if (note.origin.derivedFrom !== undefined) return this.joinDerived(note, at)
     const origin = withElasticRank(note.origin, this.recent, this.byInstance.get(note.origin.parent ?? ''))
     const body = { ...note, origin }
     const rank = origin.role === 'worker' ? this.rank(body) : null
@@ -172,12 +176,27 @@ export class Members {
     return notes
   }
 
+  /** Its values are listed under rank 0, which is a rank of its own that nothing waits for. */
+  private joinDerived(note: Notes['joined'], at: number): Member {
+    const role = present(this.roles.get(roleOf(note.origin)), 'a count has a role')
+    const rank = newRank(role, 0, this.ranks.length, true)
+    const member = new Member(this.list.length, note, at, this.clock(note), rank, rank)
+    rank.lives.push(member)
+    this.ranks.push(rank)
+    this.ordered = null
+    this.list.push(member)
+    this.derived.push(member)
+    this.byInstance.set(member.instance, member)
+    return member
+  }
+
   /** A child is of its parent's job. A new job tells which processes without a record came before it. */
   private orderJob(member: Member, role: Role): void {
     const { follows, parent = '' } = member.unpack().origin
     if (member.isChild) member.job = this.byInstance.get(parent)?.job ?? null
     if (follows === undefined || follows.jobs <= (role.follows?.jobs ?? 0)) return
-    const earlier = this.list.filter((one) => one.rank?.role === role && !isInherited(one) && one !== member)
+    const earlier = this.list.filter((one) =>
+      one.rank?.role === role && !isInherited(one) && !one.isDerived && one !== member)
     for (const one of earlier.slice(0, follows.processes)) {
       one.job ??= role.follows?.jobs ?? 0
       if (one.launch !== null) one.launch.job ??= one.job

@@ -124,6 +124,8 @@ export const stepLimit = (cuts: Cuts | null, member: Member, pass: number): numb
 
 /** The limit that was worked out for this pass. */
 export function passLimit(cuts: Cuts | null, member: Member, pass: number): number {
+  // Rewinds reach a total only through its count, after which it is derived again.
+  if (member.isDerived) return member.turns[pass]?.step ?? Infinity
   const { isDiscarded, passes } = cutOf(cuts, launchOf(member))
   let limit = isDiscarded ? -1 : Infinity
   for (const limits of passes) limit = Math.min(limit, limitIn(limits, member, pass))

@@ -52,6 +52,10 @@ export class Timeline {
     from: number,
     around: Surroundings,
   ): void {
+    if (member.isDerived) {
+      for (const { step } of follow(member, batch, groups, from).calls) this.withdraw(member, step, around)
+      return
+    }
     this.reunite(member, false, around)
     const launch = launchOf(member)
     const [passes, known] = [member.turns.length, this.rewinds.get(launch)?.length]
@@ -135,6 +139,17 @@ export class Timeline {
       family.cuts = cuts
       if (from < Infinity) rewound(family, from)
     }
+  }
+
+  /** Discards the derived values after a step. That is no rewind of the run. */
+  private withdraw(writer: Member, step: number, around: Surroundings): void {
+    const { role } = launchOf(writer)
+    for (const turn of writer.turns) turn.step = Math.min(turn.step ?? step, step)
+    // Readers look for limits only in families that have cuts.
+    this.inForce.set(role, this.inForce.get(role) ?? [])
+    this.renew(role, around)
+    const families = [...writer.layouts.values()].flatMap(({ shape }) => shape.families)
+    for (const family of new Set(families)) around.rewound(family, step)
   }
 
   private add(call: Omit<Call, 'seq'>, launch: Launch): Rewind {

@@ -91,6 +91,7 @@ export class MergeRules {
   }
 
   modesOf(member: Member, metric: Metric): Modes {
+    if (member.isDerived) return []
     const own = (this.own.get(member) ?? []).filter((rule) => matches(rule, metric))
     const shared = [...(this.shared.get(metric.role)?.values() ?? [])]
       .filter((rule) => matches(rule, metric))

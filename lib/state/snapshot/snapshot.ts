@@ -32,6 +32,7 @@ import { Params } from '../metadata/params.ts'
 import { PassRows } from '../rows/pass-rows.ts'
 import { Present } from '../membership/present.ts'
 import { Provenance } from '../metadata/provenance.ts'
+import { Rates } from '../rows/rates.ts'
 import { Repeats } from '../rows/repeats.ts'
 import { PoolRanks } from '../membership/roles.ts'
 import { RowStream, type TakeRows } from '../rows/row-stream.ts'
@@ -88,6 +89,7 @@ const CLASSES = [
   CometView,
   RestoredAssets,
   CometWriters,
+  Rates,
 ]
 
 /** The number of metrics precedes the graph, in which they are anchors without fields. */

@@ -9,9 +9,9 @@ type Metric = RunLine['metrics'][number]
 export interface ShownValue {
   /** A string is `NaN`, `Infinity` or `-Infinity`. Null: no rank logged a finite value at that step. */
   value: number | string | null
-  /** A value assigned to `run.summary`, or else the best if `define(best=...)` asked for one, or the last. */
-  kind: 'summary' | 'best' | 'last'
-  /** The step of that value. An assigned one has none. */
+  /** A value assigned to `run.summary`, or else the declared best, a rate over the whole run, or the last. */
+  kind: 'summary' | 'best' | 'overall' | 'last'
+  /** The step of that value, if it has one. */
   step: number | null
 }
 
@@ -62,7 +62,8 @@ export function shownValue(run: Run, metric: string): ShownValue | null {
   }
   const found = metricOf(run, metric)
   if (found === undefined) return null
-  const { best, bestStep, value, step } = found
+  const { best, bestStep, value, step, isOverall } = found
+  if (best === undefined && isOverall) return { value, kind: 'overall', step: null }
   return best === undefined
     ? { value, kind: 'last', step }
     : { value: best, kind: 'best', step: bestStep ?? step }

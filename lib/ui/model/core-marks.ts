@@ -2,7 +2,7 @@
 import type { RunLine } from '../types.ts'
 import { type AxisSeries, stepsText } from './core-axis.ts'
 import { axisValueAt } from './core-readout.ts'
-import { globMatcher } from './core-search.ts'
+import { globMatcher } from '../../record/glob.ts'
 import type { Columns } from './core-series.ts'
 
 export interface Mark {

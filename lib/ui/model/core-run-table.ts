@@ -166,7 +166,11 @@ type CsvColumn = [header: string, value: (run: RunLine) => unknown]
 function csvColumnsOf(runs: readonly RunLine[], column: string): CsvColumn[] {
   const { kind, name } = partsOf(column)
   if (kind === 'metric' || kind === 'last') {
-    const last: CsvColumn = [`${name} (last)`, (run) => fieldOf(run, `last:${name}`)]
+    const isOverall = runs.some((run) => run.metrics.some((one) => one.metric === name && one.isOverall))
+    const last: CsvColumn = [
+      `${name} (${isOverall ? 'overall' : 'last'})`,
+      (run) => fieldOf(run, `last:${name}`),
+    ]
     const best = (run: RunLine): unknown => run.metrics.find(({ metric }) => metric === name)?.best
     const others: CsvColumn[] = [
       [`summary.${name}`, (run) => fieldOf(run, `summary:${name}`)],

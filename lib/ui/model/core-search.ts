@@ -1,4 +1,5 @@
 /** Searches metric names by words and globs. Pure. */
+import { globMatcher } from '../../record/glob.ts'
 import { SEARCH_CHARS_MAX, SEARCH_WORDS_MAX } from '../limits.ts'
 
 export interface Search {
@@ -8,28 +9,6 @@ export interface Search {
 }
 
 export const hasGlob = (search: string): boolean => search.includes('*')
-
-/**
- * Tests whole names against a glob whose `*` matches any characters, as in `rankzero export --metric`.
- *
- * The earliest place of each literal part is always the best one, so it passes over a name once. A regular
- * expression would backtrack through every combination of places.
- */
-export function globMatcher(glob: string): (name: string) => boolean {
-  const [first = '', ...middle] = glob.split(/\*+/)
-  const last = middle.pop()
-  if (last === undefined) return (name) => name === glob
-  return (name) => {
-    if (!name.startsWith(first) || !name.endsWith(last)) return false
-    let end = first.length
-    for (const part of middle) {
-      const at = name.indexOf(part, end)
-      if (at < 0) return false
-      end = at + part.length
-    }
-    return end <= name.length - last.length
-  }
-}
 
 /** A name must contain every plain word and match every glob, in any letter case. */
 export function parseSearch(text: string): Search {

@@ -58,15 +58,13 @@ function Notes({ run: { notes, tags, group, project } }: { run: RunLine }): JSX.
 }
 
 function MetricRow({ run, of }: { run: RunLine; of: RunLine['metrics'][number] }): JSX.Element {
-  const { metric, value, step, best, bestStep, goal } = of
+  const { metric, value, step, best, bestStep, goal, isOverall } = of
   return (
     <tr>
       <td>{metric}</td>
       <td class="number" title={String(value)}>
         {formatValue(value, metric)}{' '}
-        <small>
-          <StepText {...{ run, metric, step }} />
-        </small>
+        <small>{isOverall ? 'whole run' : <StepText {...{ run, metric, step }} />}</small>
       </td>
       <td class="number" title={best === undefined ? undefined : String(best)}>
         {formatValue(best, metric)}

@@ -4,6 +4,7 @@ import { ALL_STEPS } from '../../query/core-ranges.ts'
 import { seriesOf } from '../../query/core-series-names.ts'
 import type { History } from '../../query/history.ts'
 import type { Member, Metric } from '../../state/model.ts'
+import { ownFamilies } from '../../state/rows/rates.ts'
 import { PROGRESS_RECORDS_MAX, PROGRESS_SAMPLES } from '../limits.ts'
 import { Progress, type Reached } from '../model/core-progress.ts'
 import { extentOf, readWindow } from './points.ts'
@@ -14,7 +15,7 @@ const RANKS_ASKED_MAX = 16
 
 /** The chart name of the metric that tells a role's step: the one with the highest. */
 export function leadOf(history: History, role: string | null): string | null {
-  const [lead] = [...history.metrics.families]
+  const [lead] = ownFamilies(history.metrics)
     .filter((family) => family.role === role)
     .flatMap(({ metrics: [metric] }) => (metric ? { metric, ...extentOf(history, metric) } : []))
     .filter(({ records }) => records > 0)

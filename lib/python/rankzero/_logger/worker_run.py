@@ -41,11 +41,12 @@ from .._journal.layouts import Layout
 from .._journal.native import RunState, writer
 from .._journal.writer import Journal
 from .._rank.detect import Owner
-from ..types import MERGES, REDUCES, Run
+from ..types import Run
 from . import diagnosis, run_state
 from .agent import AgentKeeper
 from .arguments import forgiving
 from .attachments import Attachments
+from .definitions import definition_of
 from .ended_runs import wait_until_readable
 from .lifecycle import Lifecycle, RunFacts
 from .log_arguments import bind, weight_of
@@ -56,7 +57,7 @@ from .shapes import WIDE_NAMES, Shape, Shapes
 from .step_facts import StepFacts
 from .steps import next_step, take
 from .stopping import StopFlag
-from .summary import BESTS, Summary
+from .summary import Summary
 from .versions import Artifact
 
 AUTOMATIC = frozenset(
@@ -294,23 +295,18 @@ class WorkerRun(Run, RunState):
     def define(
         self, metric: str, reduce: Optional[str] = None, best: Optional[str] = None,
         over: Union[str, Sequence[str], None] = None, merge: Optional[str] = None,
-        step_metric: Optional[str] = None,
+        step_metric: Optional[str] = None, rate: bool = False,
     ) -> None:
         def write() -> bool:
-            # A call that sets only best, merge or step_metric keeps the reduction.
-            how = reduce or (None if (best or merge or step_metric) and over is None else "mean")
-            body: Dict[str, Any] = {"metric": metric, "reduce": how, "best": best or None, "merge": merge}
-            is_known = how in (None, *REDUCES) and best in (None, *BESTS) and merge in (None, *MERGES)
-            if not is_name(metric) or not is_known or not (step_metric is None or is_name(step_metric)):
+            body = definition_of(
+                metric, reduce=reduce, best=best, over=over, merge=merge, step_metric=step_metric, rate=rate
+            )
+            if body is None:
                 return False
-            body["stepMetric"] = step_metric
             self._has_axis_pattern |= step_metric is not None and metric == "*"
             if over is not None:
-                from .._rank.mesh import over_of, unknown_dimension
+                from .._rank.mesh import unknown_dimension
 
-                body["over"] = over_of(over)
-                if body["over"] is None:
-                    return False
                 unknown = unknown_dimension(metric, body["over"], self._dimensions)
                 if unknown is not None:
                     self._recorder.refusals.warn(unknown)
@@ -318,8 +314,7 @@ class WorkerRun(Run, RunState):
             self._pending.settle()
             if best is not None:
                 self._shapes.define_best(metric, best)
-            given = {name: each for name, each in body.items() if each is not None}
-            return self._recorder.payload(Kind.define, given)
+            return self._recorder.payload(Kind.define, body)
 
         self._recorder.submit("define", metric, write)
 
