@@ -98,8 +98,8 @@ it.each(Array.from({ length: 40 }, (_, seed) => seed))(
     const below = (bound: number) => random.below(bound)
     let [desk, steps, pass, hasForked] = [newDesk(), [] as Step[], 0, false]
     for (let launches = 1 + below(4); launches > 0; launches--) {
-      let [step, how] = [steps.length, steps.length < 3 ? 'on' : ['on', 'rewind', 'repeat', 'fork'][below(4)]]
-      if (how !== 'on') step = 1 + below(steps.length - 1)
+      const how = steps.length < 3 ? 'on' : ['on', 'rewind', 'repeat', 'fork'][below(4)]
+      let step = how === 'on' ? steps.length : 1 + below(steps.length - 1)
       if (how === 'fork' && !hasForked) {
         desk = await forkAt(desk, step)
         steps = steps.slice(0, step).map((one) => ({ ...one, isInherited: true }))

@@ -117,7 +117,8 @@ export class LedgerTask implements Part {
         const committed = drafts.map(
           (draft) => new Promise<void>((resolve) => committer.push(draft, resolve)),
         )
-        return void (await Promise.all(committed))
+        await Promise.all(committed)
+        return
       }
       if (monotonicMs() < until) continue
       await setImmediate()
