@@ -87,6 +87,16 @@ it.each([
     { loss: '11111111', reward: '111' },
   ],
   ['… whose own state is loaded too', '1 loss 0-5, 0 loss 0-2, 01 save a | 1 load a', { loss: '111111' }],
+  [
+    'an evaluation of one of two equally frequent metrics',
+    '0 val 0-1, 0 loss 0-1, 0 save a, 0 val 2-3, 0 loss 2-3 | 0 value a, 0 val 4',
+    { val: '11112', loss: '1111' },
+  ],
+  [
+    '… and training that logs both',
+    '0 val 0-1, 0 loss 0-1, 0 save a, 0 val 2-3, 0 loss 2-3 | 0 value a, 0 val 2, 0 loss 2',
+    { val: '112', loss: '112' },
+  ],
   ['a load without training', `${TWO_STATES} | 0 value a`, { loss: '111111' }],
   ['… and an evaluation', `${TWO_STATES}, 0 value a, 0 test 0-9`, { loss: '111111', test: '1111111111' }],
   ['… in the next launch', `${TWO_STATES} | 01 value a, 01 test 0-9`, { loss: '111111', test: '2222222222' }],
