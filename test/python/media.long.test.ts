@@ -11,6 +11,17 @@ it('keeps values, or refuses them', () => {
   expect(() => python(checks, '', VENV_PYTHON)).not.toThrow()
 })
 
+it('audio and tables have the same bytes as in earlier releases', () => {
+  // As printed by 06640289, which converted one value at a time.
+  const digests = {
+    float16: '456bd30af5ef', float32: '0aeb34ac3f94', float64: '65c415941a11', int8: 'd0f7a04d07c4',
+    uint8: 'c35b3fc6207b', int16: '139d30174dc8', uint16: 'a565614f922d', int32: '279c02446dee',
+    pandas_frames: '939f4c0d6e98', polars_frames: 'e4d0e2525522', plain_tables: 'dcd1cbd8da4e',
+  }
+  const code = readFileSync(join(import.meta.dirname, 'media_digests.py'), 'utf8')
+  expect(JSON.parse(python(code, '', VENV_PYTHON))).toEqual(digests)
+})
+
 it('never stores a part of a DTensor as the whole, and reads precomputed histograms', async () => {
   const place = new Place()
   onTestFinished(() => { place.dispose() })

@@ -5,20 +5,14 @@ content, on every rank and in Node (lib/logger/assets/showing.ts), so that each 
 libraries is imported here.
 """
 import io
-import math
 import os
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from typing import Any
 
-from .._base.dtensor import whole
 from . import convert as made
+from .sound import audio_of as audio_of
 from .tabular import table_of as table_of
-
-SOUND_CHANNELS_MAX = 8
-"""So many rows of samples are one channel each; more are samples of all channels."""
-SOUND_OVERSHOOT_MAX = 16
-"""Floats up to this are clipped to 1. Larger samples are on the scale of integers."""
 
 SVG = rb"\s*<(\?xml|(?i:!doctype svg|svg))"
 UUID = "[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
@@ -107,57 +101,3 @@ def video_of(file: Any) -> Any:
     if not isinstance(source, (bytes, bytearray, str, os.PathLike)):
         raise TypeError("expected the path or bytes of an MP4, WebM or GIF file; encode the frames first")
     return source
-
-
-def audio_of(data: Any, rate: int, normalizes: bool = False) -> Any:
-    """A path or bytes, of these or of samples, with channels in front or behind. `rate`: samples a second.
-
-    Samples are whole numbers, or floats from -1 to 1. Raises ValueError for a batch of clips.
-    With `normalizes`, the peak is scaled to full volume.
-    """
-    if isinstance(data, (bytes, bytearray, str, os.PathLike)):
-        return data
-    import wave
-    from array import array
-
-    data = whole(data)
-    frames = _frames_of(data.tolist() if hasattr(data, "tolist") else list(data))
-    numbers, dtype = made.flat(frames), str(getattr(data, "dtype", "")).split(".")[-1]
-    if normalizes:
-        peak = max((abs(each) for each in numbers if math.isfinite(each)), default=0) or 1
-        numbers, dtype = [each / peak for each in numbers], "float64"
-    samples = _as_16_bits(numbers, dtype)
-    out = io.BytesIO()
-    with wave.open(out, "wb") as file:
-        file.setnchannels(len(frames[0]) if _has_rows(frames) else 1)
-        file.setsampwidth(2)
-        file.setframerate(int(rate))
-        file.writeframes(array("h", map(round, samples)).tobytes())
-    return out.getvalue()
-
-
-def _has_rows(rows: Any) -> bool:
-    return len(rows) > 0 and getattr(rows[0], "ndim", isinstance(rows[0], (list, tuple))) > 0
-
-
-def _frames_of(rows: Any) -> Any:
-    """The samples of one clip, with its channels last."""
-    while len(rows) == 1 and _has_rows(rows) and _has_rows(rows[0]):
-        rows = rows[0]
-    if not _has_rows(rows):
-        return rows
-    if _has_rows(rows[0]) or min(len(rows), len(rows[0])) > SOUND_CHANNELS_MAX:
-        raise ValueError("it is a batch of %d clips: log each of them under its own name" % len(rows))
-    return list(zip(*rows)) if len(rows[0]) > SOUND_CHANNELS_MAX else rows
-
-
-def _as_16_bits(samples: list[float], dtype: str) -> Iterable[float]:
-    """As `scaleOf` in lib/logger/assets/showing.ts."""
-    if dtype in ("int16", "int8", "uint8"):
-        return samples if dtype == "int16" else ((each - 128 * (dtype == "uint8")) * 256 for each in samples)
-    finite = [each for each in samples if math.isfinite(each)]
-    peak = max(map(abs, finite), default=0.0)
-    if peak > SOUND_OVERSHOOT_MAX:
-        scale = 1 if peak <= 2**15 else 2**-16 if peak <= 2**31 and dtype == "int32" else 32_767 / peak
-        return (0 if math.isnan(each) else max(-32_768, min(32_767, each * scale)) for each in samples)
-    return (32_767 * max(-1.0, min(1.0, 0.0 if math.isnan(each) else each)) for each in samples)

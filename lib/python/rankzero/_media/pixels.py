@@ -44,7 +44,7 @@ def pixels_of(data: Any, layout: str = "auto", value_range: Range | None = None)
     numpy = sys.modules.get("numpy")
     if numpy is None:
         return _of_lists(_nested(data), layout, value_range)
-    return _of_array(numpy, _array(numpy, data), layout, value_range)
+    return _of_array(numpy, as_array(numpy, data), layout, value_range)
 
 
 def _is_tensor(data: Any) -> bool:
@@ -96,14 +96,14 @@ def _grid(count: int) -> tuple[int, int]:
     return -(-count // GRID_COLUMNS), min(count, GRID_COLUMNS)
 
 
-def _array(numpy: Any, data: Any) -> Any:
+def as_array(numpy: Any, data: Any) -> Any:
     data = whole(data)
     if hasattr(data, "detach"):
         data = data.detach().cpu()
         # NumPy has no bfloat16 or float8.
         return (data.float() if data.is_floating_point() and data.element_size() < 4 else data).numpy()
     if isinstance(data, (list, tuple)) and _is_tensor(data):
-        return numpy.stack([_array(numpy, each) for each in data])
+        return numpy.stack([as_array(numpy, each) for each in data])
     array = numpy.asarray(data)
     # The types of ml_dtypes, which JAX uses.
     return array.astype("float32") if array.dtype.type.__module__.startswith("ml_dtypes") else array

@@ -12,7 +12,7 @@ import re
 import sys
 from collections.abc import Iterable, Sequence
 from decimal import Decimal
-from itertools import islice
+from itertools import chain, islice
 from typing import Any
 
 from .._base.dtensor import whole
@@ -24,6 +24,7 @@ FORMULA = re.compile(r"'*[\s\ufeff]*[=+\-@＝＋－＠]")
 NUMBER = re.compile(r"[-+]?(Infinity|(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?)", re.I | re.A)
 """As in lib/record/csv.ts."""
 DECIMAL = re.compile(r"[-+]?\d+(,\d+)?(e[-+]?\d+)?|nan|", re.I | re.A)
+QUOTED = re.compile('["\r\n]')
 SAMPLED_ROWS = 20
 DELIMITERS = {".csv": ",", ".tsv": "\t"}
 
@@ -31,17 +32,24 @@ Table = tuple[Sequence[Any] | None, Iterable[Sequence[Any]]]
 """The header, if there is one, and the rows."""
 
 
-class _Literal(str):
-    """A number that is already formatted."""
+class _Formatted(list[str]):
+    """The cells of a column of numbers, which need neither quotes nor escapes."""
+
+
+class _Columns(list[list[Any]]):
+    """In place of rows, so that a whole column can be formatted at once."""
 
 
 def table_of(
     data: Any, columns: Sequence[Any] | None = None, delimiter: str = ",", index: bool = True
 ) -> bytes:
     """Raises ValueError if `data` is not a table. `index`: whether to keep the row labels of pandas."""
-    header, rows = _parse(whole(data), None if columns is None else list(columns), index)
-    lines = [] if header is None else [_line(header, delimiter)]
-    text = "".join(lines + [_line(row, delimiter) for row in rows])
+    header, body = _parse(whole(data), None if columns is None else list(columns), index)
+    formatted = (_cells(values, delimiter) for values in body)
+    rows = zip(*formatted) if isinstance(body, _Columns) else formatted
+    lines = chain(() if header is None else [_cells(header, delimiter)], rows)
+    # A line of one empty cell has quotes: readers skip empty lines.
+    text = "".join((delimiter.join(cells) or '""' * len(cells)) + "\n" for cells in lines)
     try:
         return text.encode("utf-8")
     except UnicodeEncodeError:  # As in Node, a lone surrogate becomes U+FFFD.
@@ -59,7 +67,7 @@ def _parse(data: Any, columns: list[Any] | None, index: bool) -> Table:
     if hasattr(data, "iloc"):
         return _of_pandas(data, index)
     if hasattr(data, "get_columns"):
-        return data.columns, zip(*map(_polars_cells, data.get_columns()))
+        return data.columns, _Columns(map(_polars_cells, data.get_columns()))
     if hasattr(data, "to_pydict"):  # PyArrow
         return data.column_names, zip(*(column.to_pylist() for column in data.columns))
     if hasattr(data, "keys"):
@@ -127,30 +135,35 @@ def _of_pandas(frame: Any, index: bool) -> Table:
         unnamed = ["index"] if labels.nlevels == 1 else ["level_%d" % at for at in range(labels.nlevels)]
         header[:0] = [default if name is None else name for name, default in zip(labels.names, unnamed)]
         columns[:0] = [labels.get_level_values(at) for at in range(labels.nlevels)]
-    return header, zip(*map(_pandas_cells, columns))
+    return header, _Columns(map(_pandas_cells, columns))
 
 
 def _pandas_cells(column: Any) -> list[Any]:
-    kind = column.dtype.kind
+    kind, is_plain = column.dtype.kind, isinstance(column.dtype, sys.modules["numpy"].dtype)
     if column.dtype == object:
         return list(column)
+    if kind == "f" and is_plain:
+        values = column.to_numpy()
+        # As text, a float32 has its shortest digits.
+        return _floats(values.tolist() if values.itemsize == 8 else map(float, values.astype(str).tolist()))
     if kind == "f":
-        return [_frame_float(value) for value in column.array]
-    values = column.astype(str) if kind in "mM" else column.astype(object)
-    return [None if is_missing else value for value, is_missing in zip(values, column.isna())]
+        return _floats(map(_scalar, column.array))
+    if kind in "iu" and is_plain:
+        return _Formatted(map(str, column.tolist()))
+    values = (column.astype(str) if kind in "mM" else column.astype(object)).tolist()
+    return [None if is_missing else value for value, is_missing in zip(values, column.isna().tolist())]
 
 
 def _polars_cells(column: Any) -> list[Any]:
     # As text, Float32 has its shortest digits and Datetime its nanoseconds.
     if str(column.dtype).startswith("Float"):
-        return [None if text is None else _frame_float(float(text)) for text in column.cast(str)]
+        return _floats(None if text is None else float(text) for text in column.cast(str))
     return list((column.cast(str) if str(column.dtype).startswith("Datetime") else column).to_list())
 
 
-def _frame_float(value: Any) -> Any:
+def _floats(values: Iterable[float | None]) -> _Formatted:
     """Keeps the `.0` of a whole number, so that the column is read back as floats."""
-    value = _scalar(value)
-    return _Literal(repr(value)) if isinstance(value, float) and not math.isnan(value) else value
+    return _Formatted(["" if one is None else repr(one) if one == one else "NaN" for one in values])
 
 
 def _read_file(path: str) -> Iterable[list[str]]:
@@ -222,22 +235,20 @@ def _read_csv(text: str, delimiter: str) -> Iterable[list[str]]:
             row = []
 
 
-def _line(row: Sequence[Any], delimiter: str) -> str:
-    """A line of one empty cell has quotes: readers skip empty lines."""
-    cells = [_cell(value, delimiter) for value in row]
-    return '""\n' if cells == [""] else delimiter.join(cells) + "\n"
+def _cells(values: Sequence[Any], delimiter: str) -> list[str]:
+    return values if isinstance(values, _Formatted) else [_cell(value, delimiter) for value in values]
 
 
 def _cell(value: Any, delimiter: str) -> str:
-    value = _scalar(value)
-    if value is None or isinstance(value, _Literal):
-        return value or ""
-    if isinstance(value, (int, float)):
-        return _number(value)
-    text = _json(value, ()) if _is_nested(value) else str(value)
-    if FORMULA.match(text) and not NUMBER.fullmatch(text):
-        text = "'" + text
-    return '"%s"' % text.replace('"', '""') if delimiter in text or re.search('["\r\n]', text) else text
+    if type(value) is not str:
+        value = _scalar(value)
+        if value is None:
+            return ""
+        if isinstance(value, (int, float)):
+            return _number(value)
+        value = _json(value, ()) if _is_nested(value) else str(value)
+    text: str = "'" + value if FORMULA.match(value) and not NUMBER.fullmatch(value) else value
+    return '"%s"' % text.replace('"', '""') if delimiter in text or QUOTED.search(text) else text
 
 
 def _scalar(value: Any) -> Any:
