@@ -15,7 +15,12 @@ beforeAll(() => {
 })
 afterAll(() => rmSync(dir, { recursive: true }))
 
-interface Head { name: string; type: string; values?: string[]; bytes?: number; nulls?: true; bool?: true }
+interface Head extends Partial<Record<'nulls' | 'bool' | 'same', true>> {
+  name: string
+  type: string
+  values?: string[]
+  bytes?: number
+}
 interface Frame { length: number; columns: Head[]; json?: unknown; end?: true }
 
 /** By the description of the stream alone, as a reader in another language does. */
@@ -45,9 +50,9 @@ function read(...options: string[]): { tables: Record<string, unknown[]>[]; last
 function cellsOf(head: Head, length: number, take: (bytes: number) => Buffer): unknown[] {
   if (head.type === 'utf8') return JSON.parse(take(head.bytes!).toString()) as string[]
   const size = head.type === 'f64' ? 8 : 4
-  const bytes = take(length * size)
+  const bytes = take(head.same === true ? size : length * size)
   const numbers = Array.from({ length }, (_, i) =>
-    size === 8 ? bytes.readDoubleLE(8 * i) : bytes.readInt32LE(4 * i))
+    size === 8 ? bytes.readDoubleLE(8 * i % bytes.length) : bytes.readInt32LE(4 * i % bytes.length))
   if (head.type === 'dict') return numbers.map((place) => place < 0 ? null : head.values![place])
   const nulls = head.nulls === true ? take(length) : null
   return numbers.map((n, i) => nulls?.[i] === 1 ? null : head.bool === true ? n === 1 : n)

@@ -13,6 +13,7 @@
  * | `dict` | N 32-bit places in `"values"`; -1 is null                    |
  * | `utf8` | a JSON array of N texts, of `"bytes"` bytes                  |
  *
+ * `"same": true`: all N numbers are equal, and the buffer has one of them.
  * `"nulls": true`: a second buffer follows, N bytes, where 1 is null. Numbers are little-endian. A frame
  * `{"json": …}` has no buffers; the last frame is `{"end": true}`: a stream without it was cut off.
  * With `"stays": true`, the process waits for another request (columns-loop.ts).
@@ -41,21 +42,29 @@ function headOf(column: Column, buffers: Uint8Array[]): object {
       return { name, type: 'utf8', bytes: bytes.length }
     }
     case 'dict':
-      buffers.push(bytesOf(column.data))
-      return { name, type: 'dict', values: column.values }
+      return { name, type: 'dict', values: column.values, ...addNumbers(column.data, buffers) }
     case 'bool':
-      buffers.push(bytesOf(new Int32Array(column.data)))
-      return { name, type: 'i32', bool: true }
+      return { name, type: 'i32', bool: true, ...addNumbers(new Int32Array(column.data), buffers) }
     default: {
       const { type, data, nulls } = column
-      buffers.push(bytesOf(data), ...nulls === null ? [] : [nulls])
-      return { name, type, ...nulls === null ? {} : { nulls: true } }
+      const head = { name, type, ...addNumbers(data, buffers) }
+      if (nulls === null) return head
+      buffers.push(nulls)
+      return { ...head, nulls: true }
     }
   }
 }
 
-const bytesOf = ({ buffer, byteOffset, byteLength }: Float64Array | Int32Array): Uint8Array =>
-  new Uint8Array(buffer, byteOffset, byteLength)
+/**
+ * Most columns of a long table, such as `count` or `epoch`, have one value, and the pipe is the slow part.
+ */
+function addNumbers(numbers: Float64Array | Int32Array, buffers: Uint8Array[]): { same?: true } {
+  const size = numbers.BYTES_PER_ELEMENT
+  const bytes = Buffer.from(numbers.buffer, numbers.byteOffset, numbers.byteLength)
+  const isSame = numbers.length > 1 && bytes.subarray(size).equals(bytes.subarray(0, -size))
+  buffers.push(isSame ? bytes.subarray(0, size) : bytes)
+  return isSame ? { same: true } : {}
+}
 
 function padded(bytes: Uint8Array): Uint8Array[] {
   const rest = bytes.length % 8

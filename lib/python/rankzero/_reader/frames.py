@@ -170,6 +170,8 @@ def _sent(body: memoryview, columns: list[dict[str, Any]], sizes: list[int], row
     at = 0
     for column, size in zip(columns, sizes):
         data = body[at:at + size]
+        if column.get("same"):
+            data = memoryview(bytes(data) * rows)
         at += _padded(size)
         has_nulls = _nulls_of(column, rows) > 0
         yield Sent(data, column.get("values", ()), body[at:at + rows] if has_nulls else None)
@@ -177,7 +179,8 @@ def _sent(body: memoryview, columns: list[dict[str, Any]], sizes: list[int], row
 
 
 def _size_of(column: dict[str, Any], rows: int) -> int:
-    size: int = column["bytes"] if column["type"] == "utf8" else rows * ROW_BYTES[column["type"]]
+    count = 1 if column.get("same") else rows
+    size: int = column["bytes"] if column["type"] == "utf8" else count * ROW_BYTES[column["type"]]
     return size
 
 
