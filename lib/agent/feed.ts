@@ -9,13 +9,14 @@
 import { BATCH_BYTES, CALM_BACKLOG_BYTES, HELLO_NAMES_MAX, JOURNAL_CHECK_MS } from './limits.ts'
 import type { JournalReader } from '../journal/types.ts'
 import {
-  Kind, type Bodies, type Departure, type InstanceId, type Origin, type RecordSink,
+  contentOfAsset, Kind, type Bodies, type Departure, type InstanceId, type Origin, type RecordSink,
 } from '../record/index.ts'
 import { orderOf, type ArtifactSaid } from '../record/artifact.ts'
 import type { Runtime } from '../record/provenance.ts'
 import { redactRecord } from '../record/redaction.ts'
 import { secretsOf } from '../record/secret-names.ts'
 import { BatchBuilder, type Layout } from '../wire/index.ts'
+import { UnsyncedContents } from './files/unsynced.ts'
 import type { FactsBody, SkipBody } from './spool/core-spool.ts'
 import type { Shelf } from './spool/shelf.ts'
 import { batchFrom, bytesOf, skipUnit, type Unit } from './unit.ts'
@@ -29,6 +30,8 @@ type Counts = Omit<FactsBody, 'departure' | 'at'>
 export class Feed implements RecordSink {
   readonly origin: Origin
   readonly shelf: Shelf
+  /** Of the assets in the records that were read. No unit may leave before they are durable. */
+  readonly contents: UnsyncedContents
   /** Null: only the spool is left of this instance. */
   reader: JournalReader | null
   /** From its end record, as far as this agent has read it. */
@@ -73,6 +76,7 @@ export class Feed implements RecordSink {
     this.origin = origin
     this.reader = reader
     this.shelf = shelf
+    this.contents = new UnsyncedContents(origin.dir)
     this.departure = shelf.facts?.departure ?? null
     this.isForeign = isForeign
     this.#builder = new BatchBuilder(origin.instance)
@@ -222,6 +226,7 @@ export class Feed implements RecordSink {
       seq = unit.last + 1
     }
     this.rewind()
+    this.contents.syncNow()
     if (units.length > 0) shelf.append(units, this.facts(null, now))
     else shelf.settle()
     if (shelf.last > 0) reader.trim(shelf.last)
@@ -259,10 +264,16 @@ export class Feed implements RecordSink {
       const said = orderOf(JSON.parse(utf8.decode(body)) as Record<string, unknown>)
       if (said !== null) this.onArtifact(seq, time, said)
     }
-    if (kind === Kind.asset) this.onAsset?.(JSON.parse(utf8.decode(body)) as Bodies['asset'])
+    if (kind === Kind.asset) this.#takeAsset(JSON.parse(utf8.decode(body)) as Bodies['asset'])
     if (kind !== Kind.end) return
     const { exit, error } = JSON.parse(utf8.decode(body)) as Bodies['end']
     this.departure = { exit, signal: null, cause: 'end-record', ...(error ? { error } : {}) }
+  }
+
+  #takeAsset(asset: Bodies['asset']): void {
+    const content = contentOfAsset(asset)
+    if (content !== null) this.contents.add(content)
+    this.onAsset?.(asset)
   }
 
   #learn(body: Uint8Array): void {

@@ -160,3 +160,5 @@ export const HEAD_WARNING_MS = 30_000
 export const EXITED_CHILDREN_MS = 10_000
 /** A parent's calls without a step wait at most this long (ms) until a new child of it is welcomed. */
 export const CHILD_WELCOME_MS = 2000
+/** A disk that is asked to sync this many files at once takes little longer than for one. */
+export const FILES_SYNCED_AT_ONCE = 64

@@ -7,14 +7,14 @@
  * whoever uploads them reads them there. A reference has no bytes: its record names a URI.
  *
  * In: a path or bytes. Out: size and digest; later the bytes, checked against them.
- * Invariants: equal bytes are stored once, whoever logs them; what has its final name is whole and durable; a
- * file that changes while it is read is an error.
+ * Invariants: equal bytes are stored once, whoever logs them; what has its final name is whole, and durable
+ * before a record of it is; a file that changes while it is read is an error.
  * Bytes cross no network here; agent/files/ brings those of other nodes. Only gc.ts and a bucket's cache
  * remove anything: other runs may have the same bytes.
  */
 import { createHash } from 'node:crypto'
 import {
-  closeSync, fstatSync, fsyncSync, openSync, readSync, renameSync, statSync, unlinkSync, writeSync,
+  closeSync, fstatSync, fsyncSync, linkSync, openSync, readSync, renameSync, statSync, unlinkSync, writeSync,
 } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -57,6 +57,8 @@ export interface Reading {
   bytesMax?: number
   /** Told of each piece that was read. */
   onBytes?: (count: number) => void
+  /** For `keep`: the agent syncs the file before it passes its record on (agent/files/unsynced.ts). */
+  isSyncedLater?: boolean
 }
 
 /**
@@ -73,6 +75,11 @@ export function keep(parent: string, source: string | Uint8Array, reading?: Read
     if (renew(parent, content, reading?.onBytes)) unlinkSync(unfinished)
     else {
       setContentMode(unfinished, contentPath(parent, content))
+      // Only durable bytes may replace a file, since earlier records may refer to it.
+      if (reading?.isSyncedLater === true && linked(unfinished, contentPath(parent, content))) {
+        unlinkSync(unfinished)
+        return content
+      }
       fsyncSync(out)
       renameSync(unfinished, contentPath(parent, content))
       syncDirectory(store)
@@ -87,6 +94,16 @@ export function keep(parent: string, source: string | Uint8Array, reading?: Read
     throw error
   } finally {
     closeSync(out)
+  }
+}
+
+/** False if the name is taken, or the file system has no hard links. */
+function linked(path: string, name: string): boolean {
+  try {
+    linkSync(path, name)
+    return true
+  } catch {
+    return false
   }
 }
 
@@ -151,7 +168,7 @@ function hashed(
 
 /** As far as `sizeMax` and a little more: a file that grows as fast as it is read has no end. */
 function readAll(file: number, sizeMax: number, take: (bytes: Uint8Array) => void): number {
-  const chunk = Buffer.allocUnsafe(ASSET_CHUNK_BYTES)
+  const chunk = Buffer.allocUnsafe(Math.min(ASSET_CHUNK_BYTES, sizeMax + 1))
   let size = 0
   for (let count = 1; count > 0 && size <= sizeMax; size += count) {
     count = readSync(file, chunk, 0, chunk.length, null)

@@ -4,6 +4,7 @@
  *
  * RANKZERO_TEST_POWER_S gives the seconds that are spent on states beyond one of each prefix.
  */
+import { hash } from 'node:crypto'
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -60,6 +61,7 @@ class Cuts {
   states = 0
   /** The most that backend jsonl had, of any state; and its file as it was at the end. */
   delivered = 0
+  assets = 0
   readonly #rows: Buffer
   readonly #recorded: Recorded
   #last: { parts: [string, Buffer | null][]; found: Found | string } | null = null
@@ -110,6 +112,7 @@ class Cuts {
       ...[...safe].filter(([instance, seq]) => (found.seqs.get(instance) ?? 0) < seq)
         .map(([instance, seq]) => `${instance} has ${found.seqs.get(instance)} of ${seq} records`),
       ...this.#undelivered(found, image),
+      ...this.#lostAssets(found, image),
       ...found.term <= term ? [`the term is ${found.term} after ${term}`] : [],
       ...[...keys].filter(([path, was]) => (found.keys.get(path) ?? 0) < was)
         .map(([path, was]) => `${path} has term ${found.keys.get(path)} after ${was}`),
@@ -122,6 +125,13 @@ class Cuts {
     const there = image.get(join(this.promises.run!.dir, 'rows.jsonl')) ?? Buffer.alloc(0)
     const isThere = this.#rows.subarray(0, delivered).equals(there.subarray(0, delivered))
     return isThere ? [] : [`rows.jsonl has not the ${delivered} bytes that were delivered`]
+  }
+
+  /** Clients do not sync an asset, so the agent must, before its record is stored. */
+  #lostAssets({ assets }: Found, image: Image): string[] {
+    this.assets = Math.max(this.assets, assets.length)
+    const bytesOf = (sha256: string) => image.get(join(this.#recorded.dir, '.assets', sha256)) ?? ''
+    return assets.filter((one) => hash('sha256', bytesOf(one)) !== one).map((one) => `asset ${one} is lost`)
   }
 
   /** Many a write is to files that are only looked at: then the last answer holds. */
@@ -189,6 +199,7 @@ describe(`a recorded run, its power cut anywhere (seed ${SEED})`, () => {
     expect(cuts.promises.safe.size).toBeGreaterThanOrEqual(RANKS)
     expect(cuts.promises.term).toBeGreaterThanOrEqual(2)
     expect(cuts.promises.keys.size).toBe(1)
+    expect(cuts.assets).toBeGreaterThan(RANKS)
     expect(cuts.delivered).toBeGreaterThan(0)
     expect(cuts.violations.slice(0, SHOWN_MAX)).toEqual([])
   }, 1_000_000)

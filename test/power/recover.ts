@@ -5,6 +5,7 @@ import { Notes } from '../../lib/agent/notes.ts'
 import { Spool } from '../../lib/agent/spool/spool.ts'
 import { openLedger } from '../../lib/ledger/index.ts'
 import { points } from '../../lib/query/tables/export-rows.ts'
+import { Kind } from '../../lib/record/index.ts'
 import { State } from '../../lib/state/index.ts'
 import { decodeBatch } from '../../lib/wire/index.ts'
 import { valueOf } from '../scenario/value.js'
@@ -32,6 +33,8 @@ export interface Recovered {
   wrong: number
   /** What the ledger says of damage. A torn end of the spool was never promised. */
   told: string[]
+  /** The SHA-256 of each asset that the ledger or the spool has a record of. */
+  assets: string[]
   /** Bytes of the file of backend jsonl that the ledger says are on disk. */
   delivered: number
 }
@@ -48,24 +51,31 @@ export function recover(runDir: string, pending: string, meeting: string, deep: 
     for (const entry of ledger.entries()) state.apply(entry)
     const seqs = new Map(state.members().map(({ instance, acked }) => [instance, acked]))
     for (const { instance, holes } of state.books()) if (holes[0]) seqs.set(instance, holes[0][0] - 1)
-    spooled(new Spool({ directories: [pending], meeting, capBytes: 1 << 30, notes: new Quiet() }), seqs)
+    const spool = new Spool({ directories: [pending], meeting, capBytes: 1 << 30, notes: new Quiet() })
+    const stored = [...ledger.entries()].flatMap((entry) => (entry.type === 'batch' ? [entry.data] : []))
+    const assets = [...stored, ...spooled(spool, seqs)]
+      .flatMap((batch) => decodeBatch(batch).payloads.filter(({ kind }) => kind === Kind.asset))
+      .map(({ body }) => JSON.parse(Buffer.from(body).toString()).sha256 as string)
     let wrong = 0
     for (const { metric, step, rank, value } of deep ? points(ledger) : []) {
       if (value !== valueOf(rank, step, Number(metric.slice(1)))) wrong++
     }
     const delivered = Number(state.standing('jsonl').cursor?.['length'] ?? 0)
-    return { seqs, wrong, told: state.damages, delivered }
+    return { seqs, wrong, assets, told: state.damages, delivered }
   } finally {
     ledger.close()
   }
 }
 
-function spooled(spool: Spool, seqs: Map<string, number>): void {
+/** Raises `seqs`, and yields the batches. */
+function* spooled(spool: Spool, seqs: Map<string, number>): Generator<Uint8Array> {
   for (const shelf of spool.recover(null)) {
     const { instance } = shelf.origin
     for (let last = seqs.get(instance) ?? 0; ;) {
       const unit = shelf.covering(last + 1)
-      if (unit === null || unit.first > last + 1 || shelf.load(unit) === null) break
+      const body = unit === null || unit.first > last + 1 ? null : shelf.load(unit)
+      if (unit === null || body === null) break
+      if (body instanceof Uint8Array) yield body
       last = unit.last
       seqs.set(instance, last)
     }

@@ -140,7 +140,7 @@ class LiveTest(FilesTest):
 
     def test_a_copy_is_discarded_if_the_file_changes_meanwhile(self):
         wandb.save("a")
-        for module, name in [(assets, "_write_all"), (assets, "make_store"), (assets, "_sync_directory")]:
+        for module, name in [(assets, "_write_all"), (assets, "make_store"), (assets, "_link")]:
             with self.subTest(name):
                 write("a", "whole " + name)
                 original, is_first = getattr(module, name), iter([True])

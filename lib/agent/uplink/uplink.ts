@@ -153,6 +153,7 @@ export class Uplink {
     if (this.core.flying(instance) >= CALM_FLIGHT_BYTES && feed.canWait()) return 'full'
     const unit = feed.unit(this.core.cursor(instance), now)
     if (unit === null) return 'none'
+    if (!feed.contents.areDurable(() => this.#options.freed())) return 'full'
     const bytes = bytesOf(unit)
     if (!this.core.mayFly(bytes)) return 'full'
     const taken = unit.type === 'BATCH'

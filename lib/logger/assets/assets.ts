@@ -27,7 +27,7 @@ export function assetBody(
   const uri = file || bytes !== null ? null : (source as AssetReference).uri
   const { name = file ? basename(source) : uri === null ? 'data' : basename(uri.split(/[?#]/)[0]!) } = options
   const body = described({ ...options, name })
-  return uri === null ? { ...body, ...keep(dir, file ? withHome(source) : bytes!) }
+  return uri === null ? { ...body, ...keep(dir, file ? withHome(source) : bytes!, { isSyncedLater: true }) }
     : { ...body, ...referred(source as AssetReference), uri }
 }
 

@@ -9,7 +9,11 @@ from .process import ForeignDirectory, own_directory
 def make_store(directory: str) -> str:
     """Returns the store of a runs directory, creating it if needed. Raises OSError if it must not be used."""
     store = os.path.join(directory, ".assets")
-    if not os.path.lexists(store):
+    try:
+        found = os.lstat(store)
+        if found.st_mode == stat.S_IFDIR | 0o700 and found.st_uid == os.getuid():
+            return store
+    except OSError:
         os.makedirs(directory, exist_ok=True)
         _create(store, os.stat(directory))
     try:

@@ -1,8 +1,8 @@
 """Contents of assets, each stored once under the digest of its bytes; see lib/artifact for how they travel.
 
 In: a path, bytes, or a reference. Out: the body of an asset record. Invariants: what has its final name is
-whole and durable; a file that changes while it is read is an error, and so is whatever else is wrong: errors
-are exceptions here, and told by the caller.
+whole, and the agent makes it durable before it passes the record on; a file that changes while it is read is
+an error, and so is whatever else is wrong: errors are exceptions here, and told by the caller.
 """
 import os
 import re
@@ -35,11 +35,11 @@ def asset_body(
 ) -> Dict[str, Any]:
     """Stores the bytes, if it has any. `directory`: parent of the run directories."""
     if isinstance(source, (bytes, bytearray, memoryview)):
-        return {**described(name or "data", kind, step, metadata), **keep(directory, bytes(source))}
+        return {**described(name or "data", kind, step, metadata), **keep(directory, bytes(source), False)}
     if isinstance(source, (str, os.PathLike)):
         path = os.path.expanduser(os.fsdecode(source))
         about = described(name or as_utf8(os.path.basename(path)), kind, step, metadata)
-        return {**about, **keep(directory, path)}
+        return {**about, **keep(directory, path, False)}
     if isinstance(source, Mapping) and isinstance(source.get("uri"), str):
         uri = source["uri"]
         last = os.path.basename(uri.split("?")[0].split("#")[0])
@@ -100,28 +100,34 @@ def is_facts(facts: Any) -> bool:
     )
 
 
-def keep(directory: str, source: Any) -> Content:
+def keep(directory: str, source: Any, is_durable: bool = True) -> Content:
     """Stores the bytes of a file (its path), or these. Takes as long as a copy does."""
     store = make_store(directory)
-    unfinished = os.path.join(store, ".%d-%s" % (os.getpid(), os.urandom(8).hex()))
+    unfinished = "%s/.%d-%s" % (store, os.getpid(), os.urandom(8).hex())
     out = os.open(unfinished, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, content_mode(store))
     try:
         content = _hashed(source, lambda data: _write_all(out, data))
-        final = os.path.join(store, content["sha256"])
-        if _renew(final, content):
-            os.unlink(unfinished)  # Equal bytes are there already.
-        else:
+        final = "%s/%s" % (store, content["sha256"])
+        # Only durable bytes may replace a file, since earlier records may refer to it.
+        if (is_durable or not _link(unfinished, final)) and not _renew(final, content):
             set_content_mode(out, final)
             os.fsync(out)
             os.rename(unfinished, final)
             _sync_directory(store)
         return content
-    except BaseException:
-        with suppress(OSError):  # What went wrong first is what is told.
-            os.unlink(unfinished)
-        raise
     finally:
+        with suppress(OSError):
+            os.unlink(unfinished)
         os.close(out)
+
+
+def _link(path: str, name: str) -> bool:
+    """False if the name is taken, or the file system has no hard links."""
+    try:
+        os.link(path, name)
+    except OSError:
+        return False
+    return True
 
 
 def _renew(path: str, content: Content) -> bool:
@@ -153,7 +159,7 @@ def _hashed(source: Any, take: Callable[[bytes], None]) -> Content:
         _tell_too_large(source, before.st_size)
         size = 0
         while True:
-            data = os.read(file, ASSET_CHUNK_BYTES)
+            data = os.read(file, min(ASSET_CHUNK_BYTES, before.st_size + 1))
             if not data:
                 break
             size += len(data)
