@@ -30,6 +30,8 @@ export interface RunSummary extends ListedRun {
   summary: Record<string, unknown>
   /** Values of `run.other()`. Absent when there are none. */
   others?: Record<string, unknown>
+  /** Present if it has logged images, sounds, videos, pages or tables. */
+  hasMedia?: true
   /** All that match the glob; without one, those in status.json. */
   metrics: LastValue[]
   /** How many metrics match; without a glob, how many the run has. */
@@ -37,6 +39,8 @@ export interface RunSummary extends ListedRun {
   /** Why the state is `unreadable`. */
   why?: string
 }
+
+const MEDIA = new Set(['image', 'audio', 'video', 'html', 'table'])
 
 export interface Reading {
   summary: RunSummary
@@ -149,6 +153,7 @@ function asSummary(found: FoundRun, shown: ShownStatus): RunSummary {
     params: Object.fromEntries(params.map(({ key, value }) => [key, value])),
     summary: Object.fromEntries(summary.map(({ key, value }) => [key, value])),
     ...(others && { others: Object.fromEntries(others.map(({ key, value }) => [key, value])) }),
+    ...(shown.assets?.newest.some(({ type }) => MEDIA.has(type)) && { hasMedia: true }),
     metrics: metrics.map(({ role, step, value, overall, best, goal, stepMetric }, at) => ({
       metric: names[at]!,
       ...(roles !== undefined && { role }),

@@ -43,30 +43,44 @@ class Summary(dict[str, Any]):
 
 
 def summary_of(run: StoredRun) -> Summary:
-    status, metrics = run.reader.status, run.metrics()
-    values = _media(status.get("assets", {}).get("newest", ()))
+    listed = run.listed
+    # Reading the status of each run takes far longer than listing them all.
+    if (
+        listed["state"] == "ended"
+        and len(listed["metrics"]) == listed["metricCount"]
+        and "hasMedia" not in listed
+    ):
+        metrics, assigned, values = {one["metric"]: one for one in listed["metrics"]}, listed["summary"], {}
+    else:
+        status, metrics = run.reader.status, run.metrics()
+        assigned = {entry["key"]: entry["value"] for entry in status.get("summary", ())}
+        values = _media(status.get("assets", {}).get("newest", ()))
     values.update(
         (name, as_logged(one["value"])) for name, one in metrics.items() if one["value"] is not None
     )
     aggregates: dict[str, Json] = {}
-    for entry in status.get("summary", ()):
-        name, _, kind = entry["key"].rpartition(".")
+    for key, value in assigned.items():
+        name, _, kind = key.rpartition(".")
         if name in metrics and kind in SUMMARIES:
-            aggregates.setdefault(name, {})[kind] = entry["value"]
-        elif entry["value"] is not None:  # A deleted key is stored as null.
-            values[entry["key"]] = entry["value"]
+            aggregates.setdefault(name, {})[kind] = value
+        elif value is not None:  # A deleted key is stored as null.
+            values[key] = value
     values.update(aggregates)
     if metrics:
-        values.setdefault("_step", last_step(run))
-    started, duration = run.listed["startedAt"], run.listed["durationMs"]
+        values.setdefault("_step", _last_step_of(metrics))
+    started, duration = listed["startedAt"], listed["durationMs"]
     if started is not None and duration is not None:
         values.setdefault("_runtime", duration / 1000)
-        values.setdefault("_timestamp", (run.listed["endedAt"] or started + duration) / 1000)
+        values.setdefault("_timestamp", (listed["endedAt"] or started + duration) / 1000)
     return Summary(values)
 
 
 def last_step(run: StoredRun) -> int:
-    return max((int(one["step"]) for one in run.metrics().values()), default=-1)
+    return _last_step_of(run.metrics())
+
+
+def _last_step_of(metrics: dict[str, Json]) -> int:
+    return max((int(one["step"]) for one in metrics.values()), default=-1)
 
 
 def _media(assets: list[Json]) -> Json:
