@@ -2,6 +2,8 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { expect, it, type TestContext } from 'vitest'
+import { openToRead } from '../lib/query/index.ts'
+import { readRows } from '../lib/query/streams/row-reader.ts'
 import { API_KEY } from './comet/kit.ts'
 import { spawnStandIn } from './comet/process.ts'
 import { BIN, WheelPlace } from './packages/wheel.ts'
@@ -48,7 +50,7 @@ it('logs rewards and completions of two roles to one run', async (context) => {
 })
 
 it('counts tokens, and lists the rate of the whole run', async (context) => {
-  const place = await follow(context, ['docs/guide/throughput.md'], { RANKZERO_BACKEND: 'tensorboard' })
+  const place = await follow(context, ['docs/guide/throughput.md'])
   const totals = place.rows('latest', '--metric', 'tokens/total').map(({ value }) => value)
   expect(totals).toEqual(Array.from({ length: 10 }, (_, step) => 260 * (step + 1)))
   const { overall } = place.status().metrics.find(({ metric }) => metric === 'tokens/per_s')!
@@ -57,6 +59,15 @@ it('counts tokens, and lists the rate of the whole run', async (context) => {
   // Each step sleeps for 0.1 s.
   expect(overall).toBeLessThanOrEqual(2600)
   expect(place.status()).toMatchObject({ ranks: 2, books: { logged: 80 } })
+  const sync = await place.run(['sync', '--backend', 'tensorboard'])
+  expect(sync.code, sync.stderr).toBe(0)
+  const ledger = openToRead(place.status().dir)
+  context.onTestFinished(() => ledger.close())
+  const [stream, xs] = [readRows(ledger, 1), [] as unknown[]]
+  for (let { value } = stream.next(); value !== 'idle'; { value } = stream.next()) {
+    if (value !== 'busy' && value.row.metric === 'loss') xs.push(value.x)
+  }
+  expect(xs).toEqual(totals)
   expect(place.audit()).toMatchObject({ balanced: true, complete: true })
 })
 

@@ -75,8 +75,8 @@ class Aggregator {
   readonly #run: ServedRun
   readonly #listener: Ears
   readonly #wake: Wake
-  /** Null unless a backend takes rows. */
-  readonly #holds: Holds | null
+  readonly #holds: Holds
+  readonly #hasRowBackend: boolean
   readonly #pulse = new Pulse(TICK_REST_MS, TICK_QUIET_MS, () => {
     this.#tick()
     if (!this.#isQuiet()) this.#pulse.within(Math.max(TICK_IDLE_MS, this.#pulse.longerMs))
@@ -91,7 +91,8 @@ class Aggregator {
     this.#run = run
     this.#listener = listener
     this.#wake = new Wake(run.openedAt)
-    this.#holds = run.backends.some(({ rows }) => rows !== null) ? new Holds(run.state) : null
+    this.#holds = new Holds(run.state)
+    this.#hasRowBackend = run.backends.some(({ rows }) => rows !== null)
     this.#report = atMost(
       SNAPSHOT_INTERVAL_MS,
       SNAPSHOT_PART_MAX,
@@ -156,7 +157,9 @@ class Aggregator {
   #decide(now: number): void {
     const { state, committer, options } = this.#run
     const lost = { now, since: this.#wake.since, host: hostName(), closing: options.closing }
-    for (const note of (this.#holds ?? state).decide(now)) committer.push(note)
+    // Rows wait for a total as their x also for a backend that `sync` adds later.
+    const isHolding = this.#hasRowBackend || state.rates.all.size > 0
+    for (const note of (isHolding ? this.#holds : state).decide(now)) committer.push(note)
     for (const note of lostMembers(state, lost)) committer.push(note)
   }
 

@@ -19,7 +19,8 @@ import { textOf } from '../reader/core-filter-fields.ts'
 import { findRun, type FoundRun } from '../reader/find-run.ts'
 import { readRun } from '../reader/run-summary.ts'
 import { Viewer } from '../reader/status-watcher.ts'
-import { DEFAULT_ROLE, globToRegExp } from '../record/index.ts'
+import { globMatcher } from '../record/glob.ts'
+import { DEFAULT_ROLE } from '../record/index.ts'
 import type { MetricStatus, RunStatus } from '../record/run-status.ts'
 import { sortNaturally } from '../ui/model/core-search.ts'
 import { command, dirOf, type Exit, repeated, type Shared } from './define.ts'
@@ -141,11 +142,11 @@ async function compare(
     const checked = globs !== undefined || !(TRAINER_TIMINGS.test(metric) || overall !== undefined)
     return { metric, role, ...compareSeries(each, tolerance), ...(overall && { overall }), checked }
   })
-  const patterns = (globs ?? ['*']).map(globToRegExp)
+  const matches = globMatcher(globs ?? '*')
   const results = compareSummaries(
     readings.map(({ summary }) => summary),
     tolerance,
-  ).filter(({ name }) => patterns.some((pattern) => pattern.test(name)))
+  ).filter(({ name }) => matches(name))
   return {
     runs: readings.map(({ summary: { run, name } }) => ({ run, name })),
     params: differingParams(readings.map(({ summary }) => summary)),
@@ -223,14 +224,14 @@ function axisNotes(metrics: readonly Metric[]): string {
 
 function differenceRow({ name, values }: Difference): (string | null)[] {
   const texts = values.map((value) => (value === undefined ? null : printable(textOf(value))))
-  if (['command', 'launch'].includes(name) && texts.every((text) => text !== null))
+  const isLong = texts.some((text) => (text?.length ?? 0) > CELL_CHARS_MAX)
+  if (isLong && ['command', 'launch'].includes(name) && texts.every((text) => text !== null))
     return [name, ...differingWords(texts)]
   // Long paths and lists mostly differ near their end.
   const [first = ''] = texts.filter((text) => text !== null)
   let common = 0
   while (common < first.length && texts.every((text) => text === null || text[common] === first[common]))
     common++
-  const isLong = texts.some((text) => (text?.length ?? 0) > CELL_CHARS_MAX)
   const from = isLong ? Math.max(0, common - CELL_CHARS_MAX / 3) : 0
   const to = from + CELL_CHARS_MAX
   const cut = (text: string): string =>

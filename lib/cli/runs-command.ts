@@ -10,7 +10,7 @@ import { listEntries, type ListEntry } from '../reader/run-entries.ts'
 import type { RunSummary } from '../reader/run-summary.ts'
 import { assignedValue, fieldOf, nestedHint, partsOf } from '../reader/core-filter-fields.ts'
 import { queryEntries } from '../reader/core-run-query.ts'
-import { anyGlob } from '../record/index.ts'
+import { globMatcher } from '../record/glob.ts'
 import { queryOf, withQueryOptions, type QueryFlags } from './options/run-query.ts'
 import { noRuns } from '../reader/find-run.ts'
 import { short } from './status/health-text.ts'
@@ -111,10 +111,10 @@ const terminalWidth = (): number =>
   Number(process.env['COLUMNS']) || (process.stdout.isTTY ? process.stdout.columns : 0)
 
 function metricsMatching(globs: readonly string[]): Selector {
-  const wanted = anyGlob(globs)
+  const wanted = globMatcher(globs)
   return oncePerLayout((layout) => layout.all().filter(([{ metric, role }]) =>
-    wanted.test(metric)
-    || metric.endsWith(`/role/${role}`) && wanted.test(metric.replace(/\/role\/.*/s, ''))))
+    wanted(metric)
+    || metric.endsWith(`/role/${role}`) && wanted(metric.replace(/\/role\/.*/s, ''))))
 }
 
 function headerOf(column: string, runs: readonly RunSummary[]): string {

@@ -2,12 +2,12 @@
  * Rules of retention as people write them: `net: last 5, best 3 min val/loss, younger 7d`.
  */
 import { messageOf } from '../base/errors.ts'
-import { globToRegExp } from '../record/index.ts'
 
 export interface Rule {
   /** As it was written. */
   text: string
-  names: RegExp
+  /** A glob pattern. */
+  names: string
   last: number
   best: { count: number; order: 'min' | 'max'; metric: string }[]
   /** In ms; 0: of no age. */
@@ -21,7 +21,7 @@ export function parseRule(text: string): Rule {
   const colon = text.indexOf(':')
   const names = text.slice(0, colon).trim()
   if (colon < 0 || names === '') throw new Error('must start with an artifact name and a colon')
-  const rule: Rule = { text: text.trim(), names: globToRegExp(names), last: 0, best: [], younger: 0 }
+  const rule: Rule = { text: text.trim(), names, last: 0, best: [], younger: 0 }
   for (const term of text.slice(colon + 1).split(',').map((part) => part.trim())) addTerm(rule, term)
   return rule
 }

@@ -446,7 +446,7 @@ export class Recorder {
     if (i !== count) return false
     if (step >= 0) take(shape.spans, step)
     else step = this.#step = nextStep(shape.spans, this.#step)
-    if (shape.best !== null) this.#shapes.bests.take(shape.best, f64, at, step)
+    if (shape.best !== null) this.#shapes.takeBests(shape, f64, at, step)
     journal.commit(shape.id, count, step, weight, wallMs(), isMarked ? this.marks.ofValues(step) : 0)
     return true
   }
@@ -507,7 +507,7 @@ export class Recorder {
     if (step >= 0) take(shape.spans, step)
     else step = this.#step = nextStep(shape.spans, this.#step)
     for (const span of fresh) span.first = 0
-    if (shape.best !== null) this.#shapes.bests.take(shape.best, numbers, 0, step)
+    if (shape.best !== null) this.#shapes.takeBests(shape, numbers, 0, step)
     const mark = isMarked ? this.marks.ofValues(step) : 0
     let from = 0
     for (const { id, names } of shape.layouts) {

@@ -7,7 +7,7 @@
  * between them counts as taken. Metrics that were always logged together share these two numbers, which is
  * what makes the rule cheap: most calls have one pair.
  */
-import { globToRegExp } from '../record/index.ts'
+import { globMatcher } from '../record/glob.ts'
 import { STEP_MAX } from './limits.ts'
 
 /** From the first to the last step with a value; `last` is below `first` where there is none. */
@@ -68,8 +68,7 @@ export class Steps {
 
   /** Training went back: what was logged from `step` on is going to be logged anew, in `globs` if given. */
   rewind(step: number, globs: readonly string[] = ['*']): void {
-    const patterns = globs.map(globToRegExp)
-    const names = [...this.#spans.keys()].filter((name) => patterns.some((pattern) => pattern.test(name)))
+    const names = [...this.#spans.keys()].filter(globMatcher(globs))
     for (const span of this.#separate(names)) {
       if (span.last < step) continue
       span.last = step - 1

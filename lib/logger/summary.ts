@@ -5,7 +5,8 @@
  * nothing; that is why last values are not kept here, as they are in Python, where the journal has them.
  */
 import { wallMs } from '../base/clock.ts'
-import { globToRegExp, type Best } from '../record/index.ts'
+import { GlobMap, globMatcher } from '../record/glob.ts'
+import { type Best } from '../record/index.ts'
 import type { RunState } from '../record/run-state.ts'
 import { BESTS_KEPT_MAX } from './limits.ts'
 
@@ -43,32 +44,30 @@ interface Improvement {
 
 /** The best value of each metric that define() named, by itself or by a pattern, from then on. */
 export class Bests {
-  readonly values = new Map<string, number>()
   lastState: RunState | null = null
-  readonly #history = new Map<string, Improvement[]>()
-  readonly #said = new Map<string, { pattern: RegExp; best: Best }>()
-  /** Those of them with a `*`. */
-  readonly #globs = new Set<string>()
+  readonly #history = new Map<string, { best: Best; improvements: Improvement[] }>()
+  readonly #said = new GlobMap<Best>()
+
+  /** A value that was best in the other direction does not count. */
+  get values(): Map<string, number> {
+    const values = new Map<string, number>()
+    for (const [name, { best, improvements }] of this.#history) {
+      const last = improvements.at(-1)
+      if (last !== undefined && this.#said.find(name) === best) values.set(name, last.value)
+    }
+    return values
+  }
 
   define(glob: string, best: Best): void {
-    if (this.#said.get(glob)?.best === best) return
-    const pattern = globToRegExp(glob)
-    this.#said.set(glob, { pattern, best })
-    if (glob.includes('*')) this.#globs.add(glob)
-    const names = this.#globs.has(glob)
-      ? [...this.#history.keys()].filter((one) => pattern.test(one)) : [glob]
-    for (const name of names) {
-      this.#history.delete(name)
-      this.values.delete(name)
-    }
+    this.#said.set(glob, best)
   }
 
   /** Those of a call's metrics that have one; null: none has, as in most calls. */
   among(names: readonly string[]): readonly Tracked[] | null {
     if (this.#said.size === 0) return null
     const found = names.flatMap((name, at): Tracked[] => {
-      const best = this.#of(name)
-      return best === null ? [] : [{ at, name, best }]
+      const best = this.#said.find(name)
+      return best === undefined ? [] : [{ at, name, best }]
     })
     return found.length === 0 ? null : found
   }
@@ -77,12 +76,11 @@ export class Bests {
   take(tracked: readonly Tracked[], values: ArrayLike<number>, from: number, step: number): void {
     for (const { at, name, best } of tracked) {
       const value = values[from + at]!
-      const known = this.values.get(name)
+      let entry = this.#history.get(name)
+      if (entry?.best !== best) this.#history.set(name, entry = { best, improvements: [] })
+      const [history, known] = [entry.improvements, entry.improvements.at(-1)?.value]
       const isBetter = known === undefined || (best === 'max' ? value > known : value < known)
       if (!isBetter || !Number.isFinite(value)) continue
-      this.values.set(name, value)
-      const history = this.#history.get(name) ?? []
-      this.#history.set(name, history)
       if (history.push({ value, step, time: wallMs(), after: this.lastState }) > BESTS_KEPT_MAX) thin(history)
     }
   }
@@ -95,25 +93,14 @@ export class Bests {
   }
 
   rewindAfter(step: number, globs: readonly string[] = ['*']): void {
-    const patterns = globs.map(globToRegExp)
-    this.#keep((name, one) => one.step <= step || !patterns.some((pattern) => pattern.test(name)))
+    const matches = globMatcher(globs)
+    this.#keep((name, one) => one.step <= step || !matches(name))
   }
 
   #keep(isKept: (name: string, one: Improvement) => boolean): void {
-    for (const [name, history] of this.#history) {
-      history.length = history.findLastIndex((one) => isKept(name, one)) + 1
-      const last = history.at(-1)
-      if (last === undefined) this.values.delete(name)
-      else this.values.set(name, last.value)
+    for (const [name, { improvements }] of this.#history) {
+      improvements.length = improvements.findLastIndex((one) => isKept(name, one)) + 1
     }
-  }
-
-  /** By its own name first, then by the longest pattern; as lib/state/declared.ts has it. */
-  #of(name: string): Best | null {
-    const fitting = this.#said.has(name) ? [name] : [...this.#globs]
-      .filter((glob) => this.#said.get(glob)?.pattern.test(name))
-      .sort((a, b) => b.length - a.length || (a < b ? -1 : 1))
-    return fitting.length === 0 ? null : this.#said.get(fitting[0]!)!.best
   }
 }
 

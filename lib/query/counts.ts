@@ -10,7 +10,8 @@ import type { Entry, Ledger } from '../ledger/index.ts'
 import { labelOf, type CometLabel } from '../record/comet-labels.ts'
 import { asConfusion, mergeConfusions, type Confusion } from '../record/confusion.ts'
 import { asHistogram, edgesOf, mergeHistograms, type Histogram } from '../record/histogram.ts'
-import { countsOf, globToRegExp, Kind, type CountsOf, type CountsType } from '../record/index.ts'
+import { globMatcher } from '../record/glob.ts'
+import { countsOf, Kind, type CountsOf, type CountsType } from '../record/index.ts'
 import type { State } from '../state/index.ts'
 import { turnsOf } from '../state/membership/archive-summary.ts'
 import { isAccepted } from '../state/membership/members.ts'
@@ -259,11 +260,11 @@ export function* confusionsOf(ledger: Ledger, options: CountsOptions = {}): Gene
 function* everyStep(
   ledger: Ledger, type: CountsType, { name, unmatched }: CountsOptions,
 ): Generator<[name: string, step: number, reader: CountsReader]> {
-  const globs = name === undefined ? null : [name].flat().map(globToRegExp)
+  const matches = globMatcher(name ?? '*')
   const all = new Set<string>()
   const reader = new CountsReader((one, its) => {
     if (its === type) all.add(one)
-    return its === type && (globs?.some((glob) => glob.test(one)) ?? true)
+    return its === type && matches(one)
   })
   for (const reading = reader.read(ledger); reading.next().done !== true;);
   const names = reader.names(type).sort()

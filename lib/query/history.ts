@@ -11,7 +11,7 @@ import { segmentsIn } from '../derived/segment-reader.ts'
 import { SEGMENTS, type SegmentExtent } from '../derived/segment-schema.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { EXPORT_BYTES_MAX, WINDOW_BYTES_SHARE, WINDOW_TAIL_SHARE_MAX } from './limits.ts'
-import { globToRegExp } from '../record/index.ts'
+import { globMatcher } from '../record/glob.ts'
 import type { State } from '../state/index.ts'
 import type { Metrics } from '../state/metrics.ts'
 import type { Metric, Shape } from '../state/model.ts'
@@ -222,10 +222,10 @@ export function entriesOf(history: History, options: ReadOptions): number {
 /** By name, then role. */
 export function wantedOf({ metrics, systems }: History, options: ReadOptions): Metric[] {
   const { metric, role, series, unmatched } = options
-  const globs = metric === undefined ? null : [metric].flat().map(globToRegExp)
+  const matches = metric === undefined ? (name: string) => !name.startsWith('sys/') : globMatcher(metric)
   const all = [...metrics.list, ...systems.list].filter((one) => role === undefined || one.role === role)
   const wanted = all.filter((one) => options.isWanted?.(one) ?? series?.includes(seriesOf(metrics, one))
-    ?? (globs === null ? !one.name.startsWith('sys/') : globs.some((glob) => glob.test(one.name))))
+    ?? matches(one.name))
   if (wanted.length === 0) unmatched?.(all.map(({ name }) => name))
   return wanted.sort((a, b) => (a.name === b.name ? compareRoles(a.role, b.role) : a.name < b.name ? -1 : 1))
 }

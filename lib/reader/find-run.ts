@@ -15,6 +15,7 @@ import { nearest } from '../record/nearest.ts'
 import { isRunId } from '../record/run-id.ts'
 import { withLabels, type Labels } from './labels.ts'
 import { mustBeReadable, notReadable } from './permissions.ts'
+import { awaitStartingRun } from './starting-run.ts'
 
 export interface FoundRun {
   /** Run id. */
@@ -107,6 +108,7 @@ export function findRun(dir: string, run = 'latest'): FoundRun {
   if (isBucketUrl(run)) return findRun(parentInBucket(run), basename(run))
   if (run === 'latest' || isRunId(run)) sourceOf(dir).refresh(run)
   else if (isRunId(basename(run))) sourceOfRun(run).refresh(basename(run))
+  if (isRunId(run) && atPath(dir, run) === null) awaitStartingRun(dir, run)
   const found = atPath(dir, run) ?? amongRuns(dir, run)
   mustBeReadable(found.dir)
   return found

@@ -13,7 +13,7 @@ import { messageOf } from '../base/errors.ts'
 import { SNAPSHOT_METRICS_MIN } from '../state/limits.ts'
 import { WATCH_GIVE_UP_MS, WATCH_GIVE_UP_NODES_MS } from './limits.ts'
 import type { LedgerStatus } from '../query/status/status-of-ledger.ts'
-import { anyGlob } from '../record/index.ts'
+import { globMatcher } from '../record/glob.ts'
 import type { RunStatus } from '../record/run-status.ts'
 import { unknown, type ShownStatus } from './live-status.ts'
 import type { FoundRun } from './find-run.ts'
@@ -25,7 +25,7 @@ export const isCut = ({ metricCount, metrics }: RunStatus): boolean =>
 export class Viewer {
   readonly #found: FoundRun
   readonly #listsAll: boolean
-  readonly #wanted: RegExp | null
+  readonly #wanted: ((name: string) => boolean) | null
   #ledger: LedgerStatus | null = null
   /** Whether the last picture is a substitute, because status.json or the ledger could not be read. */
   isDegraded = false
@@ -34,7 +34,7 @@ export class Viewer {
   constructor(found: FoundRun, glob?: string | readonly string[], listsAll = false) {
     this.#listsAll = listsAll
     this.#found = found
-    this.#wanted = glob === undefined ? null : anyGlob(glob)
+    this.#wanted = glob === undefined ? null : globMatcher(glob)
   }
 
   /** Null: there is none yet, and nothing in the ledger. */
@@ -82,7 +82,7 @@ export class Viewer {
   #chosen(picture: RunStatus | null): RunStatus | null {
     const wanted = this.#wanted
     if (wanted === null || picture === null) return picture
-    const metrics = picture.metrics.filter(({ metric }) => wanted.test(metric))
+    const metrics = picture.metrics.filter(({ metric }) => wanted(metric))
     return { ...picture, metrics, metricCount: metrics.length }
   }
 }

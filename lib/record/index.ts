@@ -371,14 +371,5 @@ export function jsonNumber(value: number): number | 'NaN' | 'Infinity' | '-Infin
   return Number.isNaN(value) ? 'NaN' : value > 0 ? 'Infinity' : '-Infinity'
 }
 
-/** A glob over metric names: `*` matches any run of characters, '/' too. */
-export function globToRegExp(glob: string): RegExp {
-  const body = glob.split('*').map((part) => part.replace(/[.+?^${}()|[\]\\]/g, '\\$&')).join('[\\s\\S]*')
-  return new RegExp(`^${body}$`, 'u')
-}
-
-export const anyGlob = (globs: string | readonly string[]): RegExp =>
-  new RegExp([globs].flat().map((glob) => globToRegExp(glob).source).join('|'), 'u')
-
 /** Distinct reasons for refused files and media that a process records, and that a run lists. */
 export const UNLOGGED_MAX = 20

@@ -9,3 +9,9 @@ export function runIdOf(now: number, random: string): string {
 
 /** Whether a name is a run id, so that a directory of that name still has its first one. */
 export const isRunId = (name: string): boolean => /^\d{8}-\d{6}(\.\d{3})?-[0-9a-f]{6}$/.test(name)
+
+/** The start of the run, in ms since the epoch. NaN if the name is no ID. */
+export function timeOfRunId(name: string): number {
+  const iso = name.replace(/^(\d{4})(\d\d)(\d\d)-(\d\d)(\d\d)([\d.]+)-.*/, '$1-$2-$3T$4:$5:$6Z')
+  return isRunId(name) ? Date.parse(iso) : NaN
+}

@@ -8,7 +8,7 @@
  */
 import { SNAPSHOT_METRICS_MAX, SNAPSHOT_METRICS_MIN, SNAPSHOT_VALUES_MAX } from './limits.ts'
 import { BESTS, DEFAULT_ROLE, REDUCES, type Best, type Reduce } from '../record/index.ts'
-import { globMatcher } from '../record/glob.ts'
+import { GlobMap } from '../record/glob.ts'
 import { isAutomatic } from './rewinds/axes.ts'
 import { BlockTable } from './rows/block-table.ts'
 import { Declared } from './declared.ts'
@@ -52,6 +52,9 @@ export class Metrics {
   readonly merges = new MergeRules()
   private readonly scopes = new Map<string, Scope>()
   private readonly firsts = new Map<string, Metric>()
+  /** What `settle` has yet to look at. */
+  private readonly redefined: Metric[] = []
+  private newPatterns: GlobMap<true> | null = null
   /** Some metric has one, or will. */
   hasBests = false
   /** Whether any role has declared an x axis. */
@@ -60,14 +63,6 @@ export class Metrics {
   /** Without a role: the metric of the role that was first to use the name. */
   get(name: string, role?: string): Metric | undefined {
     return role === undefined ? this.firsts.get(name) : this.scopes.get(role)?.byName.get(name)
-  }
-
-  /** The role's metrics with this name or pattern. */
-  matching(glob: string, role: string): Metric[] {
-    const { byName } = this.scope(role)
-    if (!glob.includes('*')) return [byName.get(glob) ?? []].flat()
-    const matches = globMatcher(glob)
-    return [...byName.values()].filter(({ name }) => matches(name))
   }
 
   /** The shape of these names in this order; equal lists of instances of one role share it. */
@@ -135,12 +130,12 @@ export class Metrics {
     return cut
   }
 
-  /** Takes the body of a `define` record, except `merge`; what is not known is left out. */
+  /** Takes the body of a `define` record, except `merge`. Call `settle` afterwards. */
   declare(member: Member, seq: number, body: Record<string, unknown>): void {
     const { metric: glob, reduce, over, best, stepMetric, defaultReduce } = body
     if (typeof glob !== 'string') return
     if (REDUCES.includes(defaultReduce as Reduce)) this.declareDefault(member, glob, defaultReduce as Reduce)
-    const { reduces, overs, bests, stepMetrics, axes } = this.scope(roleOf(member.unpack().origin))
+    const { byName, reduces, overs, bests, stepMetrics, axes } = this.scope(roleOf(member.unpack().origin))
     if (typeof stepMetric === 'string' && stepMetrics.declare(member, seq, glob, stepMetric)) {
       axes.add(stepMetric)
       this.hasStepMetrics = true
@@ -149,9 +144,23 @@ export class Metrics {
       && reduces.declare(member, seq, glob, reduce as Reduce)
     const isOver = REDUCES.includes(reduce as Reduce) && overs.declare(member, seq, glob, over)
     const isBest = BESTS.includes(best as Best) && bests.declare(member, seq, glob, best as Best)
-    if (!isView && !isOver && !isBest) return
     this.hasBests ||= isBest
-    for (const metric of this.list) {
+    if (!isView && !isOver && !isBest && body['rate'] !== true) return
+    const exact = byName.get(glob)
+    if (glob.includes('*')) this.newPatterns = (this.newPatterns ?? new GlobMap<true>()).set(glob, true)
+    else if (exact !== undefined) this.redefined.push(exact)
+  }
+
+  /**
+   * Applies the definitions of a batch to the known metrics, so that many patterns take one pass over them.
+   * Returns those that may have changed.
+   */
+  settle(): Metric[] {
+    const { newPatterns } = this
+    const matched = newPatterns === null ? [] : this.list.filter(({ name }) => newPatterns.find(name))
+    const changed = this.redefined.splice(0).concat(matched)
+    this.newPatterns = null
+    for (const metric of changed) {
       const { reduce: oldView, how } = metric
       metric.reduce = null
       metric.how = undefined
@@ -159,6 +168,7 @@ export class Metrics {
       if (metric.best === null) continue
       if (!keepsValues(oldView, this.viewOf(metric)) || this.bestOf(metric) !== how) metric.best = null
     }
+    return changed
   }
 
   private declareDefault(member: Member, name: string, reduce: Reduce): void {

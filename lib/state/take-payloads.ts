@@ -76,6 +76,7 @@ export function takePayloads(
     else if (kind === Kind.artifact) state.artifacts.take(member, seq, time, body)
     else takeDeclaration(to, member, seq, kind, body)
   }
+  if (batch.payloads.length > 0) state.rates.redefined(to.metrics.settle())
 }
 
 function takeDeclaration(to: PayloadTargets, member: Member, seq: number, kind: number, body: Body): void {

@@ -10,7 +10,7 @@ describe('a retention rule', () => {
       best: [{ count: 3, order: 'min', metric: 'val/loss' }],
       younger: 5_400_000,
     })
-    expect(['net', 'net-2', 'other'].filter((name) => names.test(name))).toEqual(['net', 'net-2'])
+    expect(names).toBe('net*')
   })
 
   it.each(['last 0', 'best 3 val/loss', 'younger 7', 'newest 2'])('refuses the term %j', (term) => {

@@ -1,5 +1,6 @@
 /** MLflow by its variable alone: scripts, autolog(), and frameworks that report to it. */
 import { expect, it } from 'vitest'
+import { until } from '../scenario/harness.ts'
 import { logToBothStores } from './mlflow-kit.ts'
 import { ofEachAge, ofNewest, onEach, RANKS, upTo } from './kit.ts'
 
@@ -127,5 +128,27 @@ with mlflow.start_run() as run:
 `], env)
     expect(stdout).toBe('weights\n')
     expect(place.status().assets!.newest[0]!.uri).toContain('/.large/')
+  })
+})
+
+ofNewest('mlflow', (scripts) => {
+  it.each(['alone', 'wrapped'])(
+    'a search, %s, stores each trial under the ID that it has read',
+    async (how) => {
+      const place = scripts()
+      const code = `
+import mlflow
+for trial in range(40):
+    with mlflow.start_run() as run:
+        mlflow.log_metric("score", trial)
+        print(run.info.run_id)
+assert mlflow.get_run(run.info.run_id).data.metrics == {"score": 39}
+`
+    const command = [place.python, '-c', code]
+    const done = await (how === 'alone' ? place.alone(command, env) : place.supervised([], command, env))
+    const ids = done.stdout.trim().split('\n')
+    await until('the end of all runs', 60_000, () => ids.every((id) => place.picture(id)?.state === 'ended'))
+    expect(place.runs().toSorted()).toEqual(ids.toSorted())
+    expect(ids.map((id) => place.picture(id)?.metrics[0]?.value)).toEqual(upTo(40))
   })
 })

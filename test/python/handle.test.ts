@@ -101,8 +101,8 @@ run.end(); print(run, run.id, run.dir)
 it('the run id is waited for once, and not for ever', () => {
   const { status, stdout } = leave(`
 import rankzero
-from rankzero._logger import worker_run
-worker_run.ID_WAIT_MS = 500
+from rankzero._logger import lifecycle
+lifecycle.ID_WAIT_MS = 500
 run = rankzero.init()
 print(run.id, run.dir)
 for step in range(1000): run.log({"id": run.id is None}, step=step)

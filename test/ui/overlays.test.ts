@@ -1,7 +1,6 @@
 /** The pure parts of charts with several metrics: search, heatmap, outliers, marks and options. */
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { globToRegExp } from '../../lib/record/index.ts'
 import { SEARCH_CHARS_MAX, SEARCH_WORDS_MAX } from '../../lib/ui/limits.ts'
 import { withOptions } from '../../lib/ui/model/core-chart-options.ts'
 import type { Sent } from '../../lib/ui/model/core-frame.ts'
@@ -51,7 +50,15 @@ describe('the metric search', () => {
     const text = (...units: string[]) => fc.string({ unit: fc.constantFrom(...units), maxLength: 7 })
     await fc.assert(
       fc.property(text('a', 'b', '*'), text('a', 'b'), (glob, name) => {
-        expect(globMatcher(glob)(name)).toBe(globToRegExp(glob).test(name))
+        expect(globMatcher(glob)(name)).toBe(
+          new RegExp(
+            `^${glob
+              .split('*')
+              .map((part) => RegExp.escape(part))
+              .join('.*')}$`,
+            's',
+          ).test(name),
+        )
       }),
       { numRuns: 500 },
     )

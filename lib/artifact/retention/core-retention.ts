@@ -5,6 +5,7 @@
  * rule that lets it go. A name without a rule keeps all its versions. Each project is judged on its own.
  */
 import type { Rule } from '../../config/core-rules.ts'
+import { globMatcher } from '../../record/glob.ts'
 import { RankzeroError } from '../../base/errors.ts'
 import { collectionOf } from '../core-projects.ts'
 import type { Version } from '../types.ts'
@@ -34,7 +35,7 @@ const idOf = ({ name, version }: Version): string => `${name}:${version}`
 const METRICS_LISTED = 8
 
 export const ruleFor = (rules: readonly Rule[], name: string): Rule | null =>
-  rules.find(({ names }) => names.test(name)) ?? null
+  rules.find(({ names }) => globMatcher(names)(name)) ?? null
 
 /** In the order of `versions`. @throws RankzeroError USAGE if a rule cannot be evaluated. */
 export function judge(versions: readonly Version[], situation: Situation): Verdict[] {

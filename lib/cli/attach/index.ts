@@ -16,6 +16,7 @@ import { restartCount, unusedPath, type Unused } from '../../lock/resume.ts'
 import { mustBeComplete } from '../../query/copy.ts'
 import { sha256 } from '../../rank/sha256.ts'
 import { findRun, type FoundRun } from '../../reader/find-run.ts'
+import { awaitStartingRun } from '../../reader/starting-run.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
 import { closedPath, mustHaveAccess } from './access.ts'
 import type { InBucket } from './bucket.ts'
@@ -156,6 +157,7 @@ async function choose(caller: Caller, opened: Opened | null, bucket: InBucket | 
       'pass --key or init(key=...), or set RANKZERO_KEY',
     )
   }
+  if (!caller.isRemote) awaitStartingRun(place.dir, key)
   await bucket?.fetchByKey(key, opened?.run ?? null)
   const keyed = findByKey(caller, opened?.run ?? null)
   if (caller.isSupervisor && caller.project === null && keyed.size > 0) return guess(caller, keyed)

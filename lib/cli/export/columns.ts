@@ -5,7 +5,7 @@ import { say } from '../../base/terminal.ts'
 import type { Ledger } from '../../ledger/index.ts'
 import type { Table } from '../../query/tables/core-table.ts'
 import { stepsOfFlags } from '../../query/tables/step-options.ts'
-import { anyGlob } from '../../record/index.ts'
+import { globMatcher } from '../../record/glob.ts'
 import { printable } from '../../base/printable.ts'
 import { command, dirOf, type Exit, repeated, type Shared } from '../define.ts'
 import { answerMore } from './columns-loop.ts'
@@ -195,9 +195,9 @@ async function brief(found: FoundRun): Promise<Uint8Array[]> {
 /** All metrics, also where its status file has no room for them. */
 async function shown(found: FoundRun, globs: readonly string[] = ['*']): Promise<Uint8Array[]> {
   const status = lookWithAssets(found, await new Viewer(found, '*').picture())
-  const wanted = anyGlob(globs)
+  const wanted = globMatcher(globs)
   return jsonFrame({
-    ...status, metrics: status.metrics.filter(({ metric }) => wanted.test(metric)),
+    ...status, metrics: status.metrics.filter(({ metric }) => wanted(metric)),
   })
 }
 

@@ -1,4 +1,4 @@
-import { globToRegExp } from '../../record/index.ts'
+import { globMatcher } from '../../record/glob.ts'
 import { nearest } from '../../record/nearest.ts'
 
 const SHOWN_NAMES = 5
@@ -12,7 +12,7 @@ export function noMatch(
   }
   if (names.length === 0) return `the run has no ${what === 'confusion' ? 'confusion matrices' : `${what}s`}`
   if (glob === undefined) return 'the run has only system metrics: export them with --metric \'sys/*\''
-  const likely = names.find((name) => new RegExp(globToRegExp(glob), 'iu').test(name))
+  const likely = names.find((name) => globMatcher(glob.toLowerCase())(name.toLowerCase()))
     ?? nearest(glob.replaceAll('*', ''), names)
   if (likely !== null) return `no ${what} matches '${glob}': did you mean '${likely}'?`
   const logged = names.filter((name) => !name.startsWith('sys/'))

@@ -4,7 +4,7 @@ import { queryEntries, type Narrowed, type RunQuery } from '../../reader/core-ru
 import { noRuns } from '../../reader/find-run.ts'
 import { listEntries, type ListEntry } from '../../reader/run-entries.ts'
 import type { RunSummary } from '../../reader/run-summary.ts'
-import { globToRegExp } from '../../record/index.ts'
+import { globMatcher } from '../../record/glob.ts'
 import { jsonFrame, tableFrame } from './frames.ts'
 
 async function matching(dir: string, query: RunQuery): Promise<Narrowed<RunSummary>[]> {
@@ -16,10 +16,8 @@ async function matching(dir: string, query: RunQuery): Promise<Narrowed<RunSumma
 
 /** One JSON array of summaries, which Python clients of earlier releases ask for. */
 export async function runFrames(dir: string, query: RunQuery, globs = ['*']): Promise<Uint8Array[]> {
-  const wanted = globs.map(globToRegExp)
-  const select = oncePerLayout((layout) =>
-    layout.all().filter(([{ metric }]) => wanted.some((one) => one.test(metric))),
-  )
+  const wanted = globMatcher(globs)
+  const select = oncePerLayout((layout) => layout.all().filter(([{ metric }]) => wanted(metric)))
   const runs = await matching(dir, query)
   return jsonFrame(runs.map(({ packed, ...run }) => ({ ...run, metrics: unpack(packed, select) })))
 }

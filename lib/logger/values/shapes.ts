@@ -32,11 +32,15 @@ export interface Shape {
 /** Half of a record, since names are counted as JSON and the definition has a frame of its own. */
 const DEFINITION_BYTES_MAX = RECORD_BYTES_MAX / 2
 
+const UNRESOLVED: readonly Tracked[] = []
+
 export class Shapes {
   readonly steps = new Steps()
   readonly bests = new Bests()
   #shapes = new Map<string, Shape>()
   #singles = new Map<string, Layout>()
+  /** Those whose `best` follows the current definitions. */
+  readonly #resolved: Shape[] = []
   #names = new Set<string>()
   #nextId = 1
   /** Names in all layouts, with repetition: what the shapes cost in memory. */
@@ -72,8 +76,8 @@ export class Shapes {
     const layouts = split(names).map((part) => this.#layout(part))
     const id = layouts.length === 1 ? layouts[0]!.id : -1
     const spans = this.steps.spansOf(names)
-    const best = this.bests.among(names)
-    const shape: Shape = { names, layouts, id, isKept: true, next: null, spans, best }
+    const shape: Shape = { names, layouts, id, isKept: true, next: null, spans, best: null }
+    this.#resolve(shape)
     this.#shapes.set(key, shape)
     this.#held += names.length
     return shape
@@ -81,14 +85,19 @@ export class Shapes {
 
   defineBest(glob: string, best: Best): void {
     this.bests.define(glob, best)
-    const isGlob = glob.includes('*')
-    for (const shape of this.#shapes.values()) {
-      const at = shape.names.indexOf(glob)
-      if (isGlob) shape.best = this.bests.among(shape.names)
-      else if (at >= 0) {
-        shape.best = [...shape.best?.filter((one) => one.at !== at) ?? [], { at, name: glob, best }]
-      }
-    }
+    // Scripts define thousands of metrics one by one, so a shape is looked at only when it is logged again.
+    for (const shape of this.#resolved.splice(0)) shape.best = UNRESOLVED
+  }
+
+  /** For a shape whose `best` is not null. Its values begin at `from`. */
+  takeBests(shape: Shape, values: ArrayLike<number>, from: number, step: number): void {
+    if (shape.best === UNRESOLVED) this.#resolve(shape)
+    this.bests.take(shape.best ?? [], values, from, step)
+  }
+
+  #resolve(shape: Shape): void {
+    shape.best = this.bests.among(shape.names)
+    this.#resolved.push(shape)
   }
 
   #single(name: string): Layout {

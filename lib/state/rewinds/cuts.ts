@@ -2,7 +2,7 @@
  * Applies cuts: turns those in force into the last step that survives of each family, process and pass. It
  * does not know which rule a cut has come from. Pure.
  */
-import { globToRegExp } from '../../record/index.ts'
+import { globMatcher } from '../../record/glob.ts'
 import { precedes } from '../membership/launches.ts'
 import type { Metrics } from '../metrics.ts'
 import { launchOf, nameOf } from '../model.ts'
@@ -18,11 +18,6 @@ export const NO_CUT: Cut = { step: null, timed: [], launches: [], records: [] }
 const cutAfter = (step: number): LaunchCut => ({ step, rollbacks: [], passes: [], isDiscarded: false })
 /** No state refers to it or its lists, because a snapshot would copy them. */
 const WHOLE = cutAfter(Infinity)
-
-export function matcherOf(globs: readonly string[]): (name: string) => boolean {
-  const patterns = globs.map(globToRegExp)
-  return (name) => patterns.some((pattern) => pattern.test(name))
-}
 
 /** `members`: all of the run, by index. */
 export const resolvedOf = ({ timed, records, ...cut }: Cut, members: readonly Member[]): Resolved => ({
@@ -68,7 +63,7 @@ export function cutsOf(
     }
   }
   const old = oldSteps(families, launches, rewinds)
-  const matchers = new Map(rewinds.map((one) => [one, one.metrics && matcherOf(one.metrics)]))
+  const matchers = new Map(rewinds.map((one) => [one, one.metrics && globMatcher(one.metrics)]))
   const byLaunch = Map.groupBy(rewinds, ({ launch }) => launch)
   const cutsOfFamily = (family: Family, limits: ReadonlyMap<Rewind, Limits[]>): Cuts => {
     const stepOf = (rewind: Rewind): number => {

@@ -6,7 +6,7 @@
  * logs `val/acc` at step 9 after `loss` at step 5,000 shows that the two are on different step axes. The
  * ratio of the two steps is the scale of `val/acc`; the fastest axis has the scale 1.
  */
-import { globToRegExp } from '../../record/index.ts'
+import { globMatcher } from '../../record/glob.ts'
 import { AXIS_RATIO } from '../limits.ts'
 import {
   nameOf,
@@ -89,9 +89,9 @@ function stepsByScale(
     const next = scale < axis && !isOnAxis(scale) ? resumedAt(family, rewind) : Infinity
     return next >= step && next < AXIS_RATIO * step
   })
-  const patterns = metrics?.map(globToRegExp)
+  const matches = metrics && globMatcher(metrics)
   const stepOf = (family: Family): number => {
-    if (patterns !== undefined) return patterns.some((one) => one.test(nameOf(family))) ? step : Infinity
+    if (matches !== null) return matches(nameOf(family)) ? step : Infinity
     if (!isOnAxis(scales.get(family) ?? 1)) return resumedAt(family, rewind)
     return isMistaken ? Math.min(step, resumedAt(family, rewind)) : step
   }

@@ -5,6 +5,7 @@
  * of each family, the rewinds that need a note, and which rows a rewind has changed.
  * Invariant: it keeps no values, and nothing for each step.
  */
+import { globMatcher } from '../../record/glob.ts'
 import { present } from '../../base/assert.ts'
 import { least } from '../../base/extremes.ts'
 import { stateId } from '../../record/run-state.ts'
@@ -15,8 +16,8 @@ import type { Metrics } from '../metrics.ts'
 import { launchOf, rankOf } from '../model.ts'
 import type { Call, Family, Launch, Member, Rewind, Stretch } from '../model.ts'
 import type { Batch, Cut, CutBody } from '../types.ts'
-import { cutsOf, firstChange, inForce, matcherOf, NO_CUT, resolvedOf, rollbackLimit } from './cuts.ts'
-import { continuesIn, hasContinued, mostFrequentMetric } from './deferred-loads.ts'
+import { cutsOf, firstChange, inForce, NO_CUT, resolvedOf, rollbackLimit } from './cuts.ts'
+import { continuesIn, hasContinued, mostFrequentMetrics } from './deferred-loads.ts'
 import type { DeferredLoads, Records } from './deferred-loads.ts'
 import { follow, movePresence, type ShapedGroup } from './passes.ts'
 import { abandons, firstCallOf, hasLoadedBefore, isSameCall } from './rollbacks.ts'
@@ -133,7 +134,7 @@ export class Timeline {
     this.advancedRoles.delete(role)
     const rewinds = inForce(this.rewindsOf(role))
     this.inForce.set(role, rewinds)
-    for (const { metrics: globs } of rewinds) if (globs !== null) splitBy(metrics, role, matcherOf(globs))
+    for (const { metrics: globs } of rewinds) if (globs !== null) splitBy(metrics, role, globMatcher(globs))
     for (const [family, cuts] of cutsOf(role, this.launches.of({ name: role }), rewinds, metrics)) {
       const from = firstChange(family, family.cuts, cuts)
       family.cuts = cuts
@@ -168,14 +169,14 @@ export class Timeline {
     // Training has not continued from a state that the process loaded before it last logged.
     const calls = [...(known?.calls.get(member) ?? []).filter(({ pass }) => pass === call.pass), call]
     const isNew = known === undefined || call.pass > known.first.pass
-    const loads = isNew
-      ? { calls: known?.calls ?? new Map<Member, Call[]>(), first: call, metric: null }
+    const loads: DeferredLoads = isNew
+      ? { calls: known?.calls ?? new Map<Member, Call[]>(), first: call, metrics: [], seen: new Set() }
       : known
     loads.calls.set(member, calls)
     this.deferred.set(launch, loads)
     if (call.awaits === undefined || this.rewindOf(member, call) !== undefined) return this.applyLoads(member)
     if (!isNew) return
-    loads.metric = mostFrequentMetric(metrics, member, call)
+    loads.metrics = mostFrequentMetrics(metrics, member, call)
     if (hasContinued(loads, member)) this.applyLoads(member)
   }
 

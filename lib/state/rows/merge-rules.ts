@@ -4,14 +4,13 @@
  * A rule applies to the records that follow it, by sequence number. So the live state, which sees each record
  * once, and a query, which knows all definitions, combine the same values in the same order.
  */
-import { globToRegExp, MERGES, type MergeMode } from '../../record/index.ts'
-import { isMoreExact } from '../declared.ts'
+import { GlobMap, globMatcher, isMoreExact } from '../../record/glob.ts'
+import { MERGES, type MergeMode } from '../../record/index.ts'
 import type { Member, Metric } from '../model.ts'
 import { roleOf } from '../membership/roles.ts'
 
 interface Rule {
   glob: string
-  pattern: RegExp | null
   mode: MergeMode
 }
 
@@ -37,12 +36,12 @@ interface Resume {
 export type Modes = readonly { seq: number; mode: MergeMode }[]
 
 export class MergeRules {
-  private readonly own = new Map<Member, OwnRule[]>()
-  private readonly shared = new Map<string, Map<string, SharedRule>>()
+  private readonly own = new Map<Member, GlobMap<OwnRule[]>>()
+  private readonly shared = new Map<string, GlobMap<SharedRule>>()
   private readonly resumes = new Map<Member, Resume[]>()
   /** The result of `applies`, until the next new pattern or mode. */
   private readonly merged = new Map<Metric, boolean>()
-  private readonly mergedGlobs = new Map<string, Map<string, Rule>>()
+  private readonly mergedGlobs = new Map<string, GlobMap<true>>()
 
   /** False for runs that do not use the feature. */
   get isUsed(): boolean {
@@ -54,15 +53,16 @@ export class MergeRules {
     const { metric: glob, merge: mode } = body as { metric: unknown; merge: MergeMode }
     if (typeof glob !== 'string' || !MERGES.includes(mode)) return
     const role = roleOf(member.unpack().origin)
-    const rule = { glob, pattern: glob.includes('*') ? globToRegExp(glob) : null, mode }
-    const own = entryOf(this.own, member, () => [])
-    if (own.findLast((one) => one.glob === glob)?.mode !== mode) own.push({ ...rule, seq })
-    const shared = entryOf(this.shared, role, () => new Map<string, SharedRule>())
-    if (!shared.has(glob)) shared.set(glob, { ...rule, seqs: members.map((one) => one.unpack().acked) })
+    const own = entryOf(this.own, member, () => new GlobMap<OwnRule[]>())
+    const earlier = own.get(glob) ?? []
+    if (earlier.at(-1)?.mode !== mode) own.set(glob, [...earlier, { glob, mode, seq }])
+    const shared = entryOf(this.shared, role, () => new GlobMap<SharedRule>())
+    if (shared.get(glob) === undefined)
+      shared.set(glob, { glob, mode, seqs: members.map((one) => one.unpack().acked) })
     if (mode === 'last') return
-    const globs = entryOf(this.mergedGlobs, role, () => new Map<string, Rule>())
-    if (!globs.has(glob)) this.merged.clear()
-    globs.set(glob, rule)
+    const globs = entryOf(this.mergedGlobs, role, () => new GlobMap<true>())
+    if (globs.get(glob) === undefined) this.merged.clear()
+    globs.set(glob, true)
   }
 
   /** Takes the body of a `resume` record. */
@@ -78,7 +78,7 @@ export class MergeRules {
     for (let i = resumes.length - 1; i >= 0 && resumes[i]!.seq > after; i--) {
       const { seq, step: its, globs } = resumes[i]!
       if (seq > before || its !== step) continue
-      if (globs?.some((glob) => globToRegExp(glob).test(metric.name)) ?? true) return true
+      if (globs === null || globMatcher(globs)(metric.name)) return true
     }
     return false
   }
@@ -87,27 +87,25 @@ export class MergeRules {
   applies(metric: Metric): boolean {
     const globs = this.mergedGlobs.get(metric.role)
     if (globs === undefined) return false
-    return entryOf(this.merged, metric, () => [...globs.values()].some((rule) => matches(rule, metric)))
+    return entryOf(this.merged, metric, () => globs.find(metric.name) === true)
   }
 
   modesOf(member: Member, metric: Metric): Modes {
     if (member.isDerived) return []
-    const own = (this.own.get(member) ?? []).filter((rule) => matches(rule, metric))
-    const shared = [...(this.shared.get(metric.role)?.values() ?? [])]
-      .filter((rule) => matches(rule, metric))
+    const own = this.own.get(member)?.matching(metric.name).flat() ?? []
+    const shared = (this.shared.get(metric.role)?.matching(metric.name) ?? [])
       .map((rule) => ({ ...rule, seq: rule.seqs[member.index] ?? 0 }))
       .filter(({ glob, seq }) => !own.some((rule) => rule.glob === glob && rule.seq <= seq))
     let current: Rule | null = null
     return [...shared, ...own]
       .sort((a, b) => a.seq - b.seq)
       .map((rule) => {
-        if (current === null || current.glob === rule.glob || isMoreExact(rule, current)) current = rule
+        if (current === null || current.glob === rule.glob || isMoreExact(rule.glob, current.glob))
+          current = rule
         return { seq: rule.seq, mode: current.mode }
       })
   }
 }
-
-const matches = ({ glob, pattern }: Rule, { name }: Metric): boolean => pattern?.test(name) ?? glob === name
 
 function entryOf<Key, Value>(map: Map<Key, Value>, key: Key, make: () => Value): Value {
   if (!map.has(key)) map.set(key, make())

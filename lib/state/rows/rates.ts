@@ -41,16 +41,22 @@ export class Rates {
     this.metrics = metrics
   }
 
-  /** Takes the body of a `define` record, after `Metrics` has. */
-  declare(member: Member, seq: number, { metric: glob, rate, reduce }: Record<string, unknown>): void {
-    if (typeof glob !== 'string') return
-    if (reduce !== undefined) this.compareViews()
-    if (rate !== true) return
+  /** Takes the body of a `define` record. Call `redefined` afterwards. */
+  declare(member: Member, seq: number, { metric: glob, rate }: Record<string, unknown>): void {
+    if (typeof glob !== 'string' || rate !== true) return
     const role = roleOf(member.unpack().origin)
     const declared = this.declared.get(role) ?? new Declared<true>()
     this.declared.set(role, declared)
     declared.declare(member, seq, glob, true)
-    this.adopt(this.metrics.matching(glob, role))
+  }
+
+  redefined(metrics: readonly Metric[]): void {
+    for (const rate of metrics.flatMap((metric) => this.all.get(metric) ?? [])) {
+      const view = this.metrics.viewOf(rate.count)
+      if (!keepsValues(rate.view, view)) this.changed(rate, 0)
+      rate.view = view
+    }
+    this.adopt(metrics)
   }
 
   /** Call it with the metrics of each layout. */
@@ -162,14 +168,6 @@ export class Rates {
     )
   }
 
-  private compareViews(): void {
-    for (const rate of this.all.values()) {
-      const view = this.metrics.viewOf(rate.count)
-      if (!keepsValues(rate.view, view)) this.changed(rate, 0)
-      rate.view = view
-    }
-  }
-
   private changed(rate: Rate, lowest: number): void {
     const [{ changes }, step] = [rate, Math.max(0, lowest)]
     rate.next = Math.min(rate.next, step)
@@ -195,7 +193,7 @@ export class Rates {
 }
 
 /** Whether some process logs it. A derived series is no evidence of how far the training has come. */
-const isLogged = ({ shapes }: Family): boolean =>
+export const isLogged = ({ shapes }: Family): boolean =>
   shapes.some(({ ranks }) => ranks.some(({ lives }) => lives[0]?.isDerived !== true))
 
 /** All but the derived ones. */

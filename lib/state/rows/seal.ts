@@ -13,6 +13,7 @@ import { precedes, type Launches } from '../membership/launches.ts'
 import type { Members } from '../membership/members.ts'
 import type { Metrics } from '../metrics.ts'
 import type { Block, Family, Launch, Rank, Role } from '../model.ts'
+import { isLogged } from './rates.ts'
 import type { Repeats } from './repeats.ts'
 import { worldSizeOf } from '../membership/roles.ts'
 import { StepSet, type Run } from '../steps.ts'
@@ -41,7 +42,8 @@ export function sealsDue(facts: SealFacts): NoteDraft[] {
     if (family.shapes.every((shape) => shape.blocks.size === 0)) continue
     const { joining, live } = roles.get(family.role)!
     const standing = standingOf(family)
-    const newcomers = live > standing.live && now < Math.max(family.firstAt, woke) + options.sealAfterMs
+    const isNew = now < Math.max(family.firstAt, woke) + options.sealAfterMs
+    const newcomers = live > standing.live && isNew && isLogged(family)
     const reached = joining || newcomers ? -1 : standing.progress
     forOpenBlocks(family, (block) => {
       const by = block.step <= reached ? 'progress'

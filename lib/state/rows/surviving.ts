@@ -2,6 +2,7 @@
  * Which points count for a row: those of the latest launch that logged it, within the limits of the cuts in
  * force (docs/reference/rows.md). The live state and every query use these. Pure.
  */
+import { globMatcher } from '../../record/glob.ts'
 import { precedes } from '../membership/launches.ts'
 import {
   launchOf,
@@ -13,7 +14,7 @@ import {
   type Rewind,
   type Stretch,
 } from '../model.ts'
-import { discards, limitUnder, matcherOf, passLimit, stepLimit } from '../rewinds/cuts.ts'
+import { discards, limitUnder, passLimit, stepLimit } from '../rewinds/cuts.ts'
 import { passOf } from '../rewinds/passes.ts'
 import type { Timeline } from '../rewinds/timeline.ts'
 import type { StepSet } from '../steps.ts'
@@ -47,7 +48,7 @@ export function selectNamed<One extends Source>(
   const cutOf = ({ rule, step: cut, metrics, reach, resolved }: Rewind): number => {
     // Their cuts list the later records. Those of the step itself stay until that is logged again.
     if (rule === 'bare' || rule === 'state') return resolved?.cut.step === step ? step : Infinity
-    return (metrics === null ? step <= reach : matcherOf(metrics)(name)) ? cut : Infinity
+    return (metrics === null ? step <= reach : globMatcher(metrics)(name)) ? cut : Infinity
   }
   const limitOfRecord = (member: Member, pass: number, seq: number): number => {
     let limit = Infinity

@@ -6,6 +6,7 @@
  * must be added to CLASSES, and it must not have #private fields, which the encoder cannot see.
  */
 import { present } from '../../base/assert.ts'
+import { GlobMap } from '../../record/glob.ts'
 import { Alerts } from '../metadata/alerts.ts'
 import { Archive, Archives } from '../membership/archive.ts'
 import { Refusals } from '../metadata/artifact-problems.ts'
@@ -90,6 +91,7 @@ const CLASSES = [
   RestoredAssets,
   CometWriters,
   Rates,
+  GlobMap,
 ]
 
 /** The number of metrics precedes the graph, in which they are anchors without fields. */

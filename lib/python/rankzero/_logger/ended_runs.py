@@ -53,6 +53,11 @@ def add(run: EndedRun, watch: bool) -> None:
         _is_watched = False  # The interpreter is exiting, and its exit hook delivers the run.
 
 
+def has_backlog() -> bool:
+    """Whether the run before the last is still on its way, so that runs end faster than they are stored."""
+    return any(os.path.exists(run.journal) for run in _unread[-2:-1])
+
+
 def forget() -> None:
     """Called in a forked child, which has ended no run."""
     global _is_watched, _lock

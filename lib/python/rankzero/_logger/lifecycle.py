@@ -13,13 +13,13 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from importlib import import_module
-from time import monotonic
+from time import monotonic, sleep
 from typing import Any, NamedTuple
 from weakref import ref
 
 from .._base.format import Kind
 from .._base.interrupts import raise_if_foreign
-from .._base.limits import LOGGER_TICK_MS
+from .._base.limits import EXIT_POLL_MS, ID_WAIT_MS, LOGGER_TICK_MS
 from .._base.messages import say_line
 from .._diagnosis.imports import when_imported
 from .._journal import forks
@@ -148,6 +148,7 @@ class Lifecycle:
         self._error: dict[str, str] | None = None
         self.is_interrupted = False
         self._ending = False
+        self._may_wait = True
         self._stop = threading.Event()
         self._pod: PodNews | None = None
         self._output: OutputLog | None = None
@@ -184,6 +185,25 @@ class Lifecycle:
         self._shapes.forget()
         self._journal.abandon()
         self._recorder.state._busy = False
+
+    def created_id(self) -> str | None:
+        """The ID that the aggregator has reported, once the run exists."""
+        return self._journal.run_id() or (None if self.delivery is None else self.delivery.run_id())
+
+    def wait_for_id(self, find: Callable[[], str | None]) -> None:
+        """After one wait in vain, later calls return at once."""
+        until = monotonic() + ID_WAIT_MS / 1000
+        while find() is None and self._may_wait:
+            if monotonic() > until or not self._expects_answer():
+                self._may_wait = False
+            else:
+                sleep(EXIT_POLL_MS / 1000)
+
+    def _expects_answer(self) -> bool:
+        if self._recorder.is_open:
+            # Without the rankzero command, no agent will ever report the ID.
+            return self.keeper.can_deliver
+        return self.delivery is not None and self.delivery.expects_answer()
 
     def _say(self, line: str) -> None:
         say_line(self.facts.rank, line)

@@ -28,12 +28,13 @@ from .._rank.rendezvous import elastic_launch_of, head_candidates
 from .._rank.select_run import Where
 from .._rank.supervisor_env import is_supervised
 from ..errors import RankzeroError
-from . import diagnosis, exit_hooks, output
+from . import diagnosis, ended_runs, exit_hooks, output
 from .agent import AgentKeeper, KeeperOptions
 from .attach import Attached
 from .forking import inherited_optimizer_steps
 from .lifecycle import RunFacts
 from .opened_runs import add_opened_run
+from .own_id import choose_run_id, is_own_run
 from .provenance import runtime
 from .refusals import TOLD_MAX, placeholder_warning
 from .run_state import KEY, Place, States, parse
@@ -57,29 +58,40 @@ class Who(NamedTuple):
     say: Say
 
 
+def _position(env: Mapping[str, str], identity: Identity, place: Where) -> dict[str, Any]:
+    """The fields of a journal's origin that say where the process is in its job."""
+    elastic = elastic_launch_of(env, identity)
+    return {
+        "rank": identity.rank, "worldSize": identity.world_size, "localRank": identity.local_rank,
+        "localWorldSize": identity.local_world_size, **_traces(env, place),
+        **_membership(identity.role, identity.pool), **identity.mesh,
+        **head_candidates(env, identity.world_size, identity.local_world_size),
+        **({} if elastic is None else {"elastic": elastic}),
+    }
+
+
 def open_worker(
     who: Who, place: Where, settings: Settings, options: Mapping[str, Any], request: Mapping[str, Any],
     found: Attached, on_end: Callable[[], None],
 ) -> WorkerRun:
     env, facts, identity, node, named, say = who
     run = found.run or (env.get("RANKZERO_RUN") or None if place.is_first else None)
+    is_own = run is None and options["purpose"].reads_id and is_own_run(identity, place, settings, request)
+    run = choose_run_id() if is_own else run
     meeting = peer_meeting(place.job) if place.is_first and place.root else place.meeting
     is_pod = identity.launcher in POD_SOURCES and not place.root
     cli = _find_cli(env, say)
     if identity.rank == 0 and (stranger := other_version(cli)) is not None:
         say(stranger)
-    elastic = elastic_launch_of(env, identity)
     origin = {
-        **_origin(who, settings.dir, cli), "meeting": meeting, "run": run, "rank": identity.rank,
-        "worldSize": identity.world_size, "localRank": identity.local_rank,
-        "localWorldSize": identity.local_world_size, **_traces(env, place),
-        **_membership(identity.role, identity.pool), **identity.mesh,
-        **head_candidates(env, identity.world_size, identity.local_world_size),
-        **({"pod": True} if is_pod else {}), **({} if elastic is None else {"elastic": elastic}),
+        **_origin(who, settings.dir, cli), "meeting": meeting, "run": run, **_position(env, identity, place),
+        **({"pod": True} if is_pod else {}),
         **({"follows": found.continuation["follows"]} if "follows" in found.continuation else {}),
     }
     local_world = identity.local_world_size or identity.world_size
-    journal = open_journal(JournalOptions(origin, env, settings.overflow_cap, local_world, RING_BYTES, say))
+    # Short runs follow each other faster than they are delivered, and would fill the shared memory.
+    ring = CHILD_RING_BYTES if is_own and ended_runs.has_backlog() else RING_BYTES
+    journal = open_journal(JournalOptions(origin, env, settings.overflow_cap, local_world, ring, say))
     owner = Owner(
         facts.pid, identity.rank, identity.world_size, identity.local_rank, meeting,
         journal.instance, place.job, named, settings.dir, identity.role, identity.pool, found.last_step,
@@ -111,7 +123,7 @@ def open_worker(
         _described(settings, options["tags"], say), settings.exit_timeout_ms, is_pod,
         lambda: supervised and is_supervised(env), leave,
     ), journal, keeper)
-    opened.role, opened._where = identity.role, place
+    opened.role, opened._where, opened._has_own_id = identity.role, place, is_own
     if meeting == env.get("RANKZERO_MEETING"):
         # The --name of `rankzero run` overrides the script's.
         opened._display_name = env.get("RANKZERO_RUN_NAME") or opened._display_name

@@ -132,7 +132,7 @@ class PendingValues:
     ) -> None:
         """Writes one record per layout. `call` is given if the values were pending."""
         if shape.best is not None:
-            self._shapes.bests.take(shape.best, numbers, step, None if call is None else call.time)
+            self._shapes.take_bests(shape, numbers, step, None if call is None else call.time)
         journal = self._journal
         at = 0
         for layout in shape.layouts:

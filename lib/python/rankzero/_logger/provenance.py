@@ -9,6 +9,7 @@ import sys
 import time
 from collections.abc import Mapping
 from contextlib import suppress
+from functools import lru_cache
 from typing import Any
 
 from .._base.process import HAS_PROC, proc_start
@@ -94,13 +95,18 @@ class Imports:
         """Those that are new, up to SOURCES_MAX."""
         if len(sys.modules) == self._modules:
             return []
-        modules = sys.modules.copy()
-        paths = {source_of(name, module) for name, module in modules.items()}
-        fresh = sorted(path for path in paths - self._known if path)
+        modules = tuple(sys.modules.copy())
+        fresh = sorted(path for path in _sources_of(modules) - self._known if path)
         self._known.update(fresh[:SOURCES_MAX])
         if len(fresh) <= SOURCES_MAX:
             self._modules = len(modules)
         return fresh[:SOURCES_MAX]
+
+
+@lru_cache(maxsize=1)
+def _sources_of(modules: tuple[str, ...]) -> set[str | None]:
+    """A search starts many runs with the same thousands of modules."""
+    return {source_of(name, sys.modules.get(name)) for name in modules}
 
 
 def source_of(name: Any, module: Any) -> str | None:

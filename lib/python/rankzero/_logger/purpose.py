@@ -28,6 +28,11 @@ class Purpose(NamedTuple):
     def is_integration(self) -> bool:
         return self.kind in INTEGRATIONS
 
+    @property
+    def reads_id(self) -> bool:
+        """The caller hands the run's ID to the script, but not its directory, which may not exist yet."""
+        return self.kind != "script"
+
 
 class _Thread(threading.local):
     purpose = Purpose()

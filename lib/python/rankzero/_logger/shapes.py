@@ -16,6 +16,7 @@ DEFINITION_BYTES_MAX = RECORD_BYTES_MAX // 2
 """Half of a record, since names are counted as JSON and the definition has a frame of its own."""
 WIDE_NAMES = 4096
 """From this many names on, a call skips the fast paths of log(), which hash all names: see `find_wide`."""
+UNRESOLVED: List[Tracked] = []
 
 
 class Shape:
@@ -45,10 +46,8 @@ class Shapes:
         self._split: Dict[Tuple[str, ...], Shape] = {}
         self._wide: Dict[Tuple[str, int], List[Tuple[Tuple[str, ...], Shape]]] = {}
         """Wide and split shapes with their names, by the first name and the count."""
-        self._kept: List[Tuple[Tuple[str, ...], Shape]] = []
-        self._places: Dict[str, List[Tuple[Shape, int]]] = {}
-        """Where each name is in the first `_indexed` of `_kept`."""
-        self._indexed = 0
+        self._resolved: List[Shape] = []
+        """Those whose `best` follows the current definitions."""
         self._singles: Dict[str, Layout] = {}
         self._names: Set[str] = set()
         self.steps = Steps()
@@ -86,7 +85,7 @@ class Shapes:
         if len(parts) > 1 or len(names) >= WIDE_NAMES:
             self._wide.setdefault((names[0], len(names)), []).append((names, shape))
         self._held += len(names)
-        self._kept.append((names, shape))
+        self._resolved.append(shape)
         return shape
 
     def find_wide(self, values: Any) -> Optional[Tuple[Tuple[str, ...], Shape, Sequence[float]]]:
@@ -101,21 +100,19 @@ class Shapes:
         return None
 
     def define_best(self, pattern: str, best: str) -> None:
-        is_first = not self.bests.is_defined(pattern)
         self.bests.define(pattern, best)
-        if "*" in pattern:
-            for names, shape in self._kept:
-                shape.best = self.bests.among(names)
-            return
-        # Scripts define thousands of metrics one by one, so each call looks only at its own.
-        for names, shape in self._kept[self._indexed :]:
-            for at, name in enumerate(names):
-                self._places.setdefault(name, []).append((shape, at))
-        self._indexed = len(self._kept)
-        for shape, at in self._places.get(pattern, ()):
-            others = shape.best or []
-            shape.best = others if is_first else [one for one in others if one.at != at]
-            shape.best.append(Tracked(at, pattern, best == "max"))
+        # Scripts define thousands of metrics one by one, so a shape is updated only when it is logged again.
+        while self._resolved:
+            self._resolved.pop().best = UNRESOLVED
+
+    def take_bests(
+        self, shape: Shape, numbers: Sequence[float], step: int, time: Optional[float] = None
+    ) -> None:
+        """For a shape whose `best` is not None."""
+        if shape.best is UNRESOLVED:
+            shape.best = self.bests.among([name for layout in shape.layouts for name in layout.names])
+            self._resolved.append(shape)
+        self.bests.take(shape.best or (), numbers, step, time)
 
     def forget(self) -> None:
         """After the end: no call finds the fast road any more."""

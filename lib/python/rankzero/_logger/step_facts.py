@@ -7,6 +7,7 @@ from .recorder import Recorder
 class StepFacts:
     def __init__(self, recorder: Recorder) -> None:
         self._recorder = recorder
+        self._keeps_repeats = False
         self._repeated: set[str] = set()
         self.awaited: str | None = None
         """What the last loaded state waits for, until an optimizer steps."""
@@ -19,7 +20,9 @@ class StepFacts:
     def keep_repeats(self) -> None:
         """Trackers that keep several values of a step get all of this process's from now on."""
         recorder = self._recorder
-        recorder.submit("other", None, lambda: recorder.payload(Kind.facts, {"keepsRepeats": True}))
+        if not self._keeps_repeats:
+            self._keeps_repeats = True
+            recorder.submit("other", None, lambda: recorder.payload(Kind.facts, {"keepsRepeats": True}))
 
     def note_reading(self) -> None:
         """The script waits to read what it has logged, so its calls must stop waiting for a lower rank."""

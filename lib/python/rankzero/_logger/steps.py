@@ -9,9 +9,9 @@ the rule cheap: most calls have one pair. native/python/writer.c has take() and 
 from typing import Container, Dict, List, Optional, Sequence, Tuple
 
 from .._base.call_sites import Site, current_site
+from .._base.globs import matches
 from .._base.limits import STEP_MAX
 from .._journal.native import SpanState
-from .summary import matches
 
 SITES_MAX = 64
 """Kinds of calls whose place in the training loop is looked at. Each costs every update a comparison."""

@@ -3,7 +3,6 @@
 In: the newest record of each layout, which the journal keeps anyway, and the values of metrics that have a
 best. Out: mappings to read. Invariant: a metric without a best costs log() nothing here.
 """
-import re
 import struct
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from math import isfinite
@@ -15,6 +14,7 @@ from typing import (
 )
 
 from .._base.format import REST, SEQ_MASK, SIZE_AND_MARK
+from .._base.globs import GlobMap, matches
 from .._journal.layouts import Layout
 from .._journal.writer import now_ms
 
@@ -48,34 +48,28 @@ class Bests:
     """The best value of each metric that define() named, by itself or by a pattern, from then on."""
 
     def __init__(self) -> None:
-        self._said: dict[str, bool] = {}
-        """Pattern to whether the highest is the best."""
-        self._globs: list[str] = []
-        """The patterns that have a `*`."""
-        self.values: dict[str, float] = {}
+        self._is_max: GlobMap[bool] = GlobMap()
         self.last_state: RunState | None = None
-        self._history: dict[str, list[Improvement]] = {}
+        self._history: dict[str, tuple[bool, list[Improvement]]] = {}
+        """With whether the highest was the best."""
+
+    @property
+    def values(self) -> dict[str, float]:
+        """A value that was best in the other direction does not count."""
+        return {
+            name: history[-1].value
+            for name, (is_max, history) in list(self._history.items())
+            if history and self._is_max.find(name) is is_max
+        }
 
     def define(self, pattern: str, best: str) -> None:
-        is_max = best == "max"
-        if self._said.get(pattern) is is_max:
-            return
-        if "*" in pattern and pattern not in self._said:
-            self._globs.append(pattern)
-        self._said[pattern] = is_max
-        names = [name for name in self._history if matches(pattern, name)] if "*" in pattern else [pattern]
-        for name in names:
-            self._history.pop(name, None)
-            self.values.pop(name, None)
-
-    def is_defined(self, name: str) -> bool:
-        return self._is_max(name) is not None
+        self._is_max.set(pattern, best == "max")
 
     def among(self, names: Sequence[str]) -> list[Tracked] | None:
         """Those of a call's metrics that have one; None: none has, as in most calls."""
-        if not self._said:
+        if not self._is_max.values:
             return None
-        found = [(at, name, self._is_max(name)) for at, name in enumerate(names)]
+        found = [(at, name, self._is_max.find(name)) for at, name in enumerate(names)]
         return [Tracked(at, name, is_max) for at, name, is_max in found if is_max is not None] or None
 
     def take(
@@ -83,10 +77,12 @@ class Bests:
     ) -> None:
         """What is not finite is no best."""
         for at, name, is_max in tracked:
-            number, best = numbers[at], self.values.get(name)
+            entry = self._history.get(name)
+            if entry is None or entry[0] is not is_max:
+                entry = self._history[name] = (is_max, [])
+            number, history = numbers[at], entry[1]
+            best = history[-1].value if history else None
             if isfinite(number) and (best is None or (number > best if is_max else number < best)):
-                self.values[name] = float(number)
-                history = self._history.setdefault(name, [])
                 history.append(Improvement(float(number), step, time or now_ms(), self.last_state))
                 if len(history) > BESTS_KEPT_MAX:
                     # Of the older half, only the last best before each state can still matter to `rewind_to`.
@@ -108,25 +104,9 @@ class Bests:
         self._keep(lambda name, one: one.step <= step or not any(matches(glob, name) for glob in globs))
 
     def _keep(self, is_kept: Callable[[str, Improvement], bool]) -> None:
-        for name, history in self._history.items():
+        for name, (_, history) in self._history.items():
             while history and not is_kept(name, history[-1]):
                 history.pop()
-            if history:
-                self.values[name] = history[-1].value
-            else:
-                self.values.pop(name, None)
-
-    def _is_max(self, name: str) -> bool | None:
-        """By its own name first, then by the longest pattern; as lib/state/metrics.ts has it."""
-        patterns = [name] if name in self._said else [each for each in self._globs if matches(each, name)]
-        return self._said[min(patterns, key=lambda each: (-len(each), each))] if patterns else None
-
-
-def matches(pattern: str, name: str) -> bool:
-    """`*` matches any characters."""
-    if "*" not in pattern:
-        return pattern == name
-    return re.fullmatch(".*".join(map(re.escape, pattern.split("*"))), name, re.DOTALL) is not None
 
 
 class Summary(Mapping[str, Any]):
@@ -187,7 +167,7 @@ class Summary(Mapping[str, Any]):
     def best(self) -> dict[str, float]:
         """The best value that this process logged, for each metric with `run.define(metric, best=...)`."""
         self._arrive()
-        return {} if self._bests is None else dict(self._bests.values)
+        return {} if self._bests is None else self._bests.values
 
     def __getitem__(self, metric: str) -> Any:
         return self._last()[metric]

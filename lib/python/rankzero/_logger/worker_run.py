@@ -13,7 +13,6 @@ the child's own view of the run (`_heir`).
 """
 import functools
 import os
-from time import monotonic, sleep
 from typing import (
     TYPE_CHECKING,
     Any,
@@ -31,7 +30,7 @@ from typing import (
 
 from .._base.device import Arriving
 from .._base.format import Kind
-from .._base.limits import EXIT_POLL_MS, ID_WAIT_MS, STEP_MAX
+from .._base.limits import STEP_MAX
 from .._base.scalars import begin_all, cpu_floats
 from .._base.ticks import current as tick
 from .._base.values import columns_of, is_name, step_of
@@ -107,6 +106,8 @@ class WorkerRun(Run, RunState):
     _unplaced: Optional[run_state.RunState] = None
     """The loaded state, until a call has needed its step or has named its own."""
     _omits_steps = False
+    _has_own_id = False
+    """This process has chosen the ID, before the run exists."""
     _has_axis_pattern = False
     """A pattern such as `*` has given the automatic metrics an x axis."""
 
@@ -118,7 +119,6 @@ class WorkerRun(Run, RunState):
         self._dir = facts.dir
         self._named = tuple((what, facts.open[what]) for what in ("project", "name") if what in facts.open)
         self._display_name = facts.open.get("name") or ""
-        self._may_wait = True
         """`id` waits only once, so that a loop that reads it is not held up at each turn."""
         self._step = -1
         self._layouts: List[Layout] = []
@@ -134,16 +134,13 @@ class WorkerRun(Run, RunState):
 
     @property
     def id(self) -> Optional[str]:
-        until = monotonic() + ID_WAIT_MS / 1000
-        while self._known_id() is None and self._may_wait:
-            if monotonic() > until or not self._expects_answer():
-                self._may_wait = False
-            else:
-                sleep(EXIT_POLL_MS / 1000)
+        self._lifecycle.wait_for_id(self._known_id)
         return self._known_id()
 
     @property
     def dir(self) -> Optional[str]:
+        if self._has_own_id:
+            self._lifecycle.wait_for_id(self._lifecycle.created_id)
         run = self.id
         return None if run is None else os.path.join(self._dir, run)
 
@@ -193,7 +190,7 @@ class WorkerRun(Run, RunState):
                                 mark += PLACEMENTS * tick[0]
                             self._step = step
                             if shape.best is not None:
-                                self._shapes.bests.take(shape.best, numbers, step)
+                                self._shapes.take_bests(shape, numbers, step)
                             if not self._journal.put(shape.layout, step, numbers, mark):
                                 self._journal.drop(shape.layout)
                             return None
@@ -557,9 +554,7 @@ class WorkerRun(Run, RunState):
         self._lifecycle.leave(error)
 
     def _known_id(self) -> Optional[str]:
-        delivery = self._lifecycle.delivery
-        known = self._journal.run_id() or self._lifecycle.facts.run
-        return known or (None if delivery is None else delivery.run_id())
+        return self._journal.run_id() or self._lifecycle.facts.run or self._lifecycle.created_id()
 
     def _look_up(self, reference: str) -> Any:
         from .look_up import look_up  # Lazy, for a fast start-up.
@@ -581,12 +576,6 @@ class WorkerRun(Run, RunState):
         if not self._recorder.is_open and self._heir is None:
             keeper.ensure_closed()
         return keeper.can_deliver
-
-    def _expects_answer(self) -> bool:
-        if self._recorder.is_open:
-            # Without the rankzero command, no agent will ever report the ID.
-            return self._lifecycle.keeper.can_deliver
-        return self._lifecycle.delivery is not None and self._lifecycle.delivery.expects_answer()
 
     def _await_stored(self) -> None:
         wait_until_readable()

@@ -18,6 +18,7 @@ from typing import Any, Dict, Iterator, List, Mapping, Optional, Set
 from ..._base.values import plain
 from ..._logger import provenance
 from ..._logger.status_file import read_status
+from ..._logger.worker_run import WorkerRun
 from ..._media.convert import comet_key
 from ...errors import RankzeroError
 from ...types import Run, SilentRun
@@ -409,6 +410,10 @@ class Experiment(Values):
         run_id = None if run is None else run._known_id()
         if run_id is None:
             return None
+        if isinstance(run, WorkerRun) and run._has_own_id:
+            # A run without a key has its ID as one.
+            self._labels = {**dict(run._named), "key": run_id}
+            return run_id
         try:
             picture = read_status(os.path.join(directory, run_id))
             seen = len(picture["members"]) > 0 and isinstance(picture["key"], str)

@@ -12,6 +12,8 @@ from ..._base.digest import digest_of
 from ..._base.limits import ROLE_CHARS_MAX
 from ..._base.process import read_facts
 from ..._base.settings import read_settings, read_text
+from ..._logger.ended_runs import wait_until_readable
+from ..._logger.own_id import chosen_ids
 from ..._logger.status_file import read_status
 from ..._rank.detect import parse_owner
 from ..._rank.owner import with_mark
@@ -111,6 +113,8 @@ def by_id(run_id: str, mode: str | None, env: Mapping[str, str]) -> dict[str, An
         return {"key": run_id, "resume": mode} if resumes and not is_parents else {}
     if re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}", run_id):
         directory = os.path.join(read_settings({}, env, lambda line: None).dir, run_id)
+        if run_id in chosen_ids:
+            wait_until_readable()
         with suppress(ValueError, KeyError, TypeError):
             status = read_status(directory)
             # A newer run may have the same key.

@@ -62,10 +62,8 @@ class Definitions:
 
     def _find(self, name: str) -> Metric | None:
         """By name, or else by the longest glob. wandb allows `*` only at the end."""
-        if name in self._metrics:
-            return self._metrics[name]
-        globs = [glob for glob in list(self._metrics) if glob[-1:] == "*" and name.startswith(glob[:-1])]
-        return self._metrics[max(globs, key=len)] if globs else None
+        globs = (name[:end] + "*" for end in range(len(name), -1, -1))
+        return self._metrics.get(name) or next(filter(None, map(self._metrics.get, globs)), None)
 
     def _declare_goal(self, name: str) -> None:
         """The script's direction wins. It is repeated by name, because a name outranks a glob."""
