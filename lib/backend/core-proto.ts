@@ -5,6 +5,10 @@ type Field = Uint8Array
 
 const [VARINT, FIXED_64, BYTES, FIXED_32] = [0, 1, 2, 5] as const
 
+// V8 allocates outside its heap for each new `DataView`, which costs more than the rest of a field.
+const scratch = new DataView(new ArrayBuffer(8))
+const [SCRATCH_32, SCRATCH_64] = [new Uint8Array(scratch.buffer, 0, 4), new Uint8Array(scratch.buffer)]
+
 /** Bytes of a whole number from 0 to 2^53-1. */
 function sizeOf(value: number): number {
   let size = 1
@@ -35,9 +39,8 @@ export function whole(field: number, value: number): Field {
 }
 
 export function double(field: number, value: number): Field {
-  const bytes = new Uint8Array(8)
-  new DataView(bytes.buffer).setFloat64(0, value, true)
-  return tagged(field, FIXED_64, bytes)
+  scratch.setFloat64(0, value, true)
+  return tagged(field, FIXED_64, SCRATCH_64)
 }
 
 /** Several, packed. */
@@ -45,9 +48,8 @@ export const doubles = (field: number, values: readonly number[]): Field =>
   bytes(field, new Uint8Array(Float64Array.from(values).buffer))
 
 export function float(field: number, value: number): Field {
-  const bytes = new Uint8Array(4)
-  new DataView(bytes.buffer).setFloat32(0, value, true)
-  return tagged(field, FIXED_32, bytes)
+  scratch.setFloat32(0, value, true)
+  return tagged(field, FIXED_32, SCRATCH_32)
 }
 
 /** A field with room for `length` bytes, and where they begin. */

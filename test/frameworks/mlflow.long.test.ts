@@ -146,7 +146,7 @@ assert mlflow.get_run(run.info.run_id).data.metrics == {"score": 39}
 `
     const command = [place.python, '-c', code]
     const done = await (how === 'alone' ? place.alone(command, env) : place.supervised([], command, env))
-    const ids = done.stdout.trim().split('\n')
+    const ids = done.stdout.trim().replaceAll('_', '.').split('\n')
     await until('the end of all runs', 60_000, () => ids.every((id) => place.picture(id)?.state === 'ended'))
     expect(place.runs().toSorted()).toEqual(ids.toSorted())
     expect(ids.map((id) => place.picture(id)?.metrics[0]?.value)).toEqual(upTo(40))

@@ -15,7 +15,7 @@ import { progress, say } from '../../launch/index.ts'
 import { isLockless, syncCall } from '../../launch/backlog/core-cure.ts'
 import { plural } from '../../base/terminal.ts'
 import { ReplayTimeout } from '../../launch/replay.ts'
-import { END_POLL_MS, OUTBOX_SYNC_MS } from '../../delivery/limits.ts'
+import { END_LOOK_MS, END_POLL_MS, OUTBOX_SYNC_MS } from '../../delivery/limits.ts'
 import { DAEMON_READY_MS } from '../../launch/limits.ts'
 import { FOREIGN_HEAD_MS, SYNC_AGAIN_MS, SYNC_FULL_DISK_MS, SYNC_STALL_MS } from '../limits.ts'
 import type { Holder } from '../../lock/index.ts'
@@ -292,8 +292,11 @@ export function isSame(a: string, b: string): boolean {
 async function untilEnded(dir: string, name: string, timeout: ReplayTimeout): Promise<void> {
   const line = progress()
   let mark = ''
-  let writableAt = monotonicMs()
-  for (; !await timeout.hasExpired(); await sleep(END_POLL_MS)) {
+  const startedAt = monotonicMs()
+  let writableAt = startedAt
+  // Each read starts a process. Waiting a twentieth of the elapsed time leaves the CPU to the aggregator.
+  const pause = (): number => Math.min(END_LOOK_MS, END_POLL_MS + (monotonicMs() - startedAt) / 20)
+  for (; !await timeout.hasExpired(); await sleep(pause())) {
     const status = await jsonAside<RunStatus>(statusPath(dir))
     if (status?.state === 'ended') break
     if (monotonicMs() - writableAt >= SYNC_FULL_DISK_MS) {

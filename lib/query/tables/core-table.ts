@@ -125,6 +125,6 @@ export function cellsOf(column: Column, shown: (value: number) => Cell = jsonNum
   if (column.type === 'dict') return (row) => column.values[column.data[row]!] ?? null
   const { data, nulls } = column
   if (column.type === 'i32') return (row) => nulls !== null && nulls[row] === 1 ? null : data[row]!
-  const isNull = (row: number): boolean => column.exact ? nulls?.[row] === 1 : data[row] !== data[row]
-  return (row) => isNull(row) ? null : shown(data[row]!)
+  if (column.exact) return (row) => nulls?.[row] === 1 ? null : shown(data[row]!)
+  return (row) => Number.isNaN(data[row]) ? null : shown(data[row]!)
 }

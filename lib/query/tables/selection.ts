@@ -42,19 +42,19 @@ export class Selection<One extends object> implements Iterable<One> {
 function joined(parts: readonly Column[], length: number): (string | null)[] | Float64Array | Uint8Array {
   const type = parts[0]!.type
   if (type === 'text' || type === 'dict') {
-    return parts.flatMap((part) => {
+    const texts: (string | null)[] = []
+    for (const part of parts) {
       const cell = cellsOf(part)
-      return Array.from({ length: part.data.length }, (_, row) => cell(row) as string | null)
-    })
+      for (let row = 0; row < part.data.length; row++) texts.push(cell(row) as string | null)
+    }
+    return texts
   }
   const all = type === 'bool' ? new Uint8Array(length) : new Float64Array(length)
   let at = 0
   for (const part of parts) {
     all.set(part.data as Float64Array, at)
     const nulls = part.type === 'f64' || part.type === 'i32' ? part.nulls : null
-    nulls?.forEach((isNull, row) => {
-      if (isNull === 1) all[at + row] = NaN
-    })
+    for (let row = 0; nulls !== null && row < nulls.length; row++) if (nulls[row] === 1) all[at + row] = NaN
     at += part.data.length
   }
   return all
