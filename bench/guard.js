@@ -13,6 +13,7 @@ import { parseArgs } from 'node:util'
 import { checkoutOf, commitOf } from './baseline.js'
 import { format, judge, ratioOf } from './figures.js'
 import { guard as dropIn } from './growth/drop-in.js'
+import { guard as features } from './growth/features.js'
 import { guard as names } from './growth/names.js'
 import { guard as ranks } from './growth/ranks.js'
 import { guard as reading } from './growth/reading.js'
@@ -43,7 +44,7 @@ const HELD = [
   { measure: 'disk', peer: 'rankzero', of: 'jsonl', slack: 1.03 },
 ].map((held) => ({ trial: 'tree', ...held }))
 const GROWTH = {
-  'run of 40,000 steps': measureGrowth, restarts, names, runs, ranks, 'drop-in': dropIn, reading,
+  'run of 40,000 steps': measureGrowth, restarts, names, runs, ranks, 'drop-in': dropIn, reading, features,
 }
 
 const nameOf = ({ measure, peer, of }) => `${measure}: ${peer} / ${of}`

@@ -1,5 +1,6 @@
 /** Trials of what only rankzero has, as data: scripts of trials/, each in a fresh process. */
 import { BUDGETS as FILE_BUDGETS } from './file-operations.js'
+import { TRIAL as FEATURES } from './growth/features.js'
 import { TRIAL as FILES } from './growth/files.js'
 import { TRIAL as LOGS } from './growth/logs.js'
 import { TRIAL as NAMES } from './growth/names.js'
@@ -133,7 +134,7 @@ export const OWN_TRIALS = [
   }),
   ...SCALES.map(scaleTrial),
   ...LONG_TRIALS.map(own),
-  ...[RESTARTS, NAMES, RUNS, FILES, LOGS].map((trial) => (
+  ...[RESTARTS, NAMES, RUNS, FILES, LOGS, FEATURES].map((trial) => (
     own({ ...trial, script: 'growth.js', args: [trial.name.replace('growth-', '')] }))),
   own({
     name: 'ingest', title: 'one aggregator core: admission and durable commit',
