@@ -4,6 +4,7 @@
  */
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { mustAnswerSync } from './base/disk-guard.ts'
 import { refuseWindows } from './base/platform.ts'
 import { hasLedger } from './ledger/bucket-head.ts'
 import { dirToRead } from './base/bucket-dir.ts'
@@ -229,13 +230,16 @@ export function artifacts(options: ArtifactsOptions = {}): Artifacts {
 
 function waitForEarlierWrites(): void {
   waitUntilReadable()
-  waitForExitedPrograms({ env: process.env })
+  const { env } = process
+  waitForExitedPrograms({ env, layers: readConfig(env).layers })
 }
 
 function dirOf({ dir }: ReadOptions): string {
   refuseWindows()
   const { env } = process
-  return dirToRead(findSetting('dir', { env, layers: readConfig(env).layers, flags: { dir } }).value)
+  const { value } = findSetting('dir', { env, layers: readConfig(env).layers, flags: { dir } })
+  mustAnswerSync(value)
+  return dirToRead(value)
 }
 
 /** A view of a run, returned by `read()` and `runs()`. Every access reads the current state. */

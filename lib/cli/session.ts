@@ -1,6 +1,7 @@
 /** The hidden command `rankzero session`: the supervisor of `rankzero run`, driven by `rankzero/launch`. */
 import { closeSync, openSync, writeFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
+import { mustAnswer } from '../base/disk-guard.ts'
 import { refuseBucketMount } from '../base/bucket-mounts.ts'
 import { messageOf, RankzeroError } from '../base/errors.ts'
 import { say } from '../base/terminal.ts'
@@ -21,7 +22,7 @@ import {
 import { parseHost } from '../rank/index.ts'
 import { nearest } from '../record/nearest.ts'
 import { withoutSecrets } from '../record/secrets.ts'
-import { mustAnswer, placesOf } from './answers.ts'
+import { placesOf } from './answers.ts'
 import { command } from './define.ts'
 import { prepareFork } from './fork.ts'
 import { commandSources, readSources } from './options/sources.ts'

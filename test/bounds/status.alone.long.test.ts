@@ -15,13 +15,15 @@ const NODE_SCRIPT = `
 import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { init } from ${moduleAt('index.js')}
-import { artifacts } from ${moduleAt('read.js')}
+import { artifacts, read, runs } from ${moduleAt('read.js')}
 const run = init()
 run.log({ loss: 1 })
 while (!run.dir || !existsSync(run.dir + '/status.json')) await sleep(50)
 console.log('started')
 while (!existsSync(process.env.HUNG)) await sleep(50)
-try { artifacts() } catch (error) { console.log(error.code) }`
+for (const call of [artifacts, read, runs, () => run.use('net')]) {
+  try { call() } catch (error) { console.log(error.code) }
+}`
 
 const PYTHON_SCRIPT = `
 import os, time, rankzero
@@ -35,9 +37,9 @@ for call in (rankzero.artifacts, lambda: run.use("net")):
     except rankzero.RankzeroError as error: print(error.code)`
 
 it.concurrent.for([
-  ['Node', [process.execPath, '--input-type=module', '-e', NODE_SCRIPT], 'TIMEOUT\n'],
+  ['Node', [process.execPath, '--input-type=module', '-e', NODE_SCRIPT], 'TIMEOUT\n'.repeat(4)],
   ['Python', [PYTHON, '-c', PYTHON_SCRIPT], 'TIMEOUT\nTIMEOUT\n'],
-] as const)('%s does not guess the project of its run', async ([, argv, codes], { expect }) => {
+] as const)('%s raises TIMEOUT instead of blocking or guessing', async ([, argv, codes], { expect }) => {
   const place = new Place({ RANKZERO_EXIT_TIMEOUT: '2' })
   const disk = await Disk.make()
   try {
@@ -47,7 +49,7 @@ it.concurrent.for([
     await until('the first status', 60_000, () => started.stdout().includes('started'))
     await disk.hang()
     writeFileSync(HUNG, '')
-    const done = await endedWithin(started, 3 * DISK_ANSWER_MS + SLACK_MS)
+    const done = await endedWithin(started, codes.split('\n').length * DISK_ANSWER_MS + SLACK_MS)
     expect([done.code, done.stdout], done.stderr).toEqual([0, `started\n${codes}`])
   } finally {
     await disk.go()

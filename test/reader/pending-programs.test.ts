@@ -8,6 +8,7 @@ import { supervisorMark } from '../../lib/launch/options.ts'
 import * as ledgers from '../../lib/ledger/index.ts'
 import { writeJson } from '../../lib/ledger/json-file.ts'
 import { meetingPath } from '../../lib/lock/meeting.ts'
+import { runs } from '../../lib/read.ts'
 import { waitForExitedPrograms } from '../../lib/reader/pending-programs.ts'
 import type { Origin } from '../../lib/record/index.ts'
 import type { RunStatus } from '../../lib/record/run-status.ts'
@@ -47,6 +48,7 @@ function job() {
   vi.spyOn(ledgers, 'openLedger').mockReturnValue(ledger)
   const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
   return {
+    env,
     journal: (more: Partial<Origin> = {}) => {
       const origin = originIn(shm, { meeting: FIRST, launch, node: hostName(), pid: EXITED_PID, ...more })
       return journalIn(shm, { origin })
@@ -64,11 +66,11 @@ function job() {
       addToJobLog(jobRunsPath(env, FIRST), { ...line, launch, local: true })
     },
     /** `events` happen so many ms after the read has begun. */
-    read: (events: Record<number, () => void> = {}) => {
+    read: (events: Record<number, () => void> = {}, call = () => waitForExitedPrograms({ env })) => {
       clock.now = 0
       clock.events = new Map(Object.entries(events).map(([ms, event]) => [Number(ms), event]))
       stderr.mockClear()
-      waitForExitedPrograms({ env })
+      call()
       return [clock.now, stderr.mock.calls.flat()]
     },
   }
@@ -80,6 +82,18 @@ it('waits for the journal, and then for the status', () => {
   journal().close()
   expect(read({ 200: deliver, 600: () => publish(FIRST) })).toEqual([600, []])
   expect(read()).toEqual([0, []])
+})
+
+it('runs() also waits if only the configuration file names the lock directory', () => {
+  const { env, journal, deliver, publish, read } = job()
+  const config = join(scratch(), 'config.json')
+  writeJson(config, { lockDir: env.RANKZERO_LOCK_DIR })
+  const variables = { ...env, RANKZERO_LOCK_DIR: undefined, RANKZERO_CONFIG: config }
+  for (const [name, value] of Object.entries(variables)) vi.stubEnv(name, value)
+  onTestFinished(() => void vi.unstubAllEnvs())
+  publish(FIRST)
+  journal().close()
+  expect(read({ 200: deliver, 600: () => publish(FIRST) }, () => void runs())).toEqual([600, []])
 })
 
 it('does not wait for a live process, another job or itself', () => {

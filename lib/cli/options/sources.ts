@@ -7,7 +7,7 @@ import { readPath } from '../../config/values.ts'
 import type { RankzeroError } from '../../base/errors.ts'
 import { DISK_ANSWER_MS } from '../../base/limits.ts'
 import { say } from '../../base/terminal.ts'
-import { mustAnswer, silentAmong } from '../answers.ts'
+import { mustAnswer, silentAmong } from '../../base/disk-guard.ts'
 
 /** They begin something, or show how it would begin, so they ask for the central configuration. */
 const ASKING = new Set(['run', 'sync', 'relay', 'show'])

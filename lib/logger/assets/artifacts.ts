@@ -5,6 +5,7 @@
 import { statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { mustAnswerSync } from '../../base/disk-guard.ts'
 import { keep } from '../../artifact/index.ts'
 import { whyNoName } from '../../artifact/core-names.ts'
 import { takeSnapshot, type Owner } from '../../artifact/snapshot.ts'
@@ -89,6 +90,7 @@ export class Versions {
   /** @throws RankzeroError if the version may exist, because null would tell the script that it does not. */
   use(reference: string): string | null {
     try {
+      if (!isUri(reference)) mustAnswerSync(this.#dir)
       const caller = { holder: process.pid, journal: this.#link.journal(), isRemote: this.#link.isRemote() }
       const { body, path } = useBody(this.#dir, reference, caller)
       this.#recorder.say('artifact', () => body)
