@@ -10,13 +10,35 @@ import { noticesFile } from './native/notices/index.js'
 const ENTRIES = [
   'index', 'read', 'launch', 'cli/drill/trainer',
   // What tests and benchmarks use in processes of their own.
-  'agent/index', 'aggregator/commit', 'artifact/registry', 'state/index', 'aggregator/intake', 'journal/index',
-  'journal/process', 'launch/console/pipes', 'ledger/index', 'ledger/ledger', 'ledger/lockdb',
-  'daemon/spawn', 'indexer/index', 's3/index', 'transport/index', 'ui/model/core-frame', 'wire/index',
-  'agent/limits', 'base/limits', 'daemon/limits', 'indexer/limits', 'state/limits', 'record/call-mark',
+  'agent/index',
+  'aggregator/commit',
+  'artifact/registry',
+  'state/index',
+  'aggregator/intake',
+  'journal/index',
+  'journal/process',
+  'launch/console/pipes',
+  'ledger/index',
+  'ledger/ledger',
+  'ledger/lockdb',
+  'daemon/spawn',
+  'indexer/index',
+  's3/index',
+  'transport/index',
+  'ui/model/core-frame',
+  'wire/index',
+  'agent/limits',
+  'base/limits',
+  'daemon/limits',
+  'indexer/limits',
+  'state/limits',
+  'record/call-mark',
 ]
 // Segments use a few functions of hyparquet, which as packages would load a dozen modules.
-const isOurs = (id) => /^([./]|zod(\/|$)|hyparquet(-writer)?\/src\/|hyparquet$)/.test(id)
+const BUNDLED = /^([./]|zod(\/|$)|hyparquet(-writer)?\/src\/|hyparquet$)/
+// These exist only as ES modules, and the processes are CommonJS.
+const TEXT_LIBRARIES = /^@exodus\/bytes\/|^cli-truncate$|^ansi-|-(ansi|width)$/
+const isOurs = (id) => BUNDLED.test(id) || TEXT_LIBRARIES.test(id)
 
 const shared = { platform: 'node', external: (id) => !isOurs(id) }
 

@@ -30,12 +30,16 @@ const ORDER = [
 const LIBRARIES: Record<string, string[]> = {
   '@aws-sdk/credential-provider-ini': ['s3'],
   '@aws-sdk/credential-provider-node': ['s3'],
+  '@exodus/bytes/encoding-lite.js': ['record'],
   '@platformatic/kafka': ['backend'],
   '@preact/signals': ['ui'],
   '@smithy/core/config': ['s3'],
-  'async-mutex': ['bucket', 'lock', 's3', 'session'],
+  'async-mutex': ['aggregator', 'backend', 'bucket', 'lock', 's3', 'session'],
   'aws4fetch': ['s3'],
+  'cli-truncate': ['cli'],
   'commander': ['cli'],
+  'string-width': ['cli'],
+  'wrap-ansi': ['cli'],
   'hyparquet-writer/src/bytewriter.js': ['derived'],
   'hyparquet-writer/src/datapage.js': ['derived'],
   'hyparquet-writer/src/delta.js': ['derived'],
@@ -57,7 +61,7 @@ const LIBRARIES: Record<string, string[]> = {
 }
 const PURE = ['rank', 'record', 'diagnosis', 'state', 'wire']
 const PURE_FILES =
-  /\/(core[^/]*|limits|base\/(assert|cadence|errors|extremes|crc32|printable|proc-stat))\.ts$/
+  /\/(core[^/]*|limits|base\/(assert|backoff|cadence|errors|extremes|crc32|printable|proc-stat))\.ts$/
 /** Folders of independent modules, without a main file. */
 const TOOLBOXES = ['base', 'daemon', 'reader']
 const CLOCKS = ['Date.now', 'performance.now', 'process.hrtime', 'new Date()', 'setTimeout', 'setInterval']
@@ -180,7 +184,7 @@ function libraryRooms(sources: Source[]): string[] {
 }
 
 function unusedDependencies(sources: Source[], dependencies: string[]): string[] {
-  const used = new Set(sources.flatMap(literalsOf).map((name) => name.replace(/\/(src\/.*|config$)/, '')))
+  const used = new Set(sources.flatMap(literalsOf).map((name) => /^(@[^/]+\/)?[^/]+/.exec(name)?.[0]))
   return dependencies.filter((name) => !used.has(name)).map((name) => `package.json: nobody imports ${name}`)
 }
 

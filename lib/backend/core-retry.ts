@@ -1,4 +1,5 @@
 /** When a backend may be called again, after calls that failed or that it put off. Pure; times are ms. */
+import { backoffMs } from '../base/backoff.ts'
 import type { Outcome } from './port.ts'
 import {
   OUTBOX_AGAIN_MS, OUTBOX_RETRY_AFTER_MS_MAX, OUTBOX_RETRY_MS_MAX, OUTBOX_RETRY_MS_MIN,
@@ -55,9 +56,8 @@ export class Retry {
     const { is } = outcome
     const afterMs = is === 'later' && this.refusals === 1 ? OUTBOX_AGAIN_MS : outcome.afterMs
     const isFailure = afterMs === undefined || is === 'unsure'
-    const steps = OUTBOX_RETRY_MS_MIN * 2 ** (isFailure ? Math.min(this.failures++, 30) : 0)
-    const pause = Math.max(OUTBOX_RETRY_MS_MIN,
-      Math.min(OUTBOX_RETRY_MS_MAX, steps) * (0.5 + this.random() / 2))
+    const steps = backoffMs(isFailure ? this.failures++ : 0, OUTBOX_RETRY_MS_MIN, OUTBOX_RETRY_MS_MAX)
+    const pause = Math.max(OUTBOX_RETRY_MS_MIN, steps * (0.5 + this.random() / 2))
     this.askedUntil = now + Math.min(afterMs ?? 0, OUTBOX_RETRY_AFTER_MS_MAX)
     this.retryAt = Math.max(now + pause, this.askedUntil)
   }

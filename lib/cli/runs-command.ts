@@ -14,7 +14,7 @@ import { globMatcher } from '../record/glob.ts'
 import { queryOf, withQueryOptions, type QueryFlags } from './options/run-query.ts'
 import { noRuns } from '../reader/find-run.ts'
 import { short } from './status/health-text.ts'
-import { fittedTable, ranksCell, stateCell, valueCell, type Cells } from './runs-fitted.ts'
+import { ranksCell, stateCell, valueCell, type Cells } from './runs-cells.ts'
 import { streamSink } from './io/sink.ts'
 
 interface Flags extends Shared, QueryFlags {
@@ -98,7 +98,7 @@ async function listRuns(flags: Flags): Promise<void> {
   const cellsOf = (one: RunSummary): Cells => added.map((column) => valueCell(fieldOf(one, column)))
   for (const one of runs) await print(one, one.packed, cellsOf(one))
   const heads = added.map((column) => headerOf(column, runs))
-  if (rows.length > 0) await sink.write(tableOf(rows, heads, matching !== null))
+  if (rows.length > 0) await sink.write(await tableOf(rows, heads, matching !== null))
   else if (flags.json !== true && query.limit !== 0) {
     say(query.filter ? `no run matches the filter${nestedHint(columns, held.map(({ facts }) => facts))}`
       : 'all runs are archived; --archived lists them')
@@ -127,9 +127,13 @@ function headerOf(column: string, runs: readonly RunSummary[]): string {
 }
 
 /** `added`: the headers of the columns that the query refers to. They follow the name. */
-function tableOf(runs: readonly [RunSummary, Cells][], added: readonly string[], isNamed: boolean): string {
+async function tableOf(
+  runs: readonly [RunSummary, Cells][], added: readonly string[], isNamed: boolean,
+): Promise<string> {
   const width = terminalWidth()
   if (width > 0) {
+    // Its Unicode tables are slow to load.
+    const { fittedTable } = await import('./runs-fitted.ts')
     const asked = added.map((head, at) => ({ head, cells: runs.map(([, cells]) => cells[at] ?? null) }))
     return fittedTable(runs.map(([one]) => one), asked, width, isNamed)
   }

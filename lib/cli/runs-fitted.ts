@@ -1,4 +1,6 @@
 /** The table of `rankzero runs` on a terminal: the most useful columns that fit its width. Pure. */
+import truncate from 'cli-truncate'
+import widthOf from 'string-width'
 import { greatest } from '../base/extremes.ts'
 import { printable } from '../base/printable.ts'
 import { brief, count, plural } from '../base/terminal.ts'
@@ -8,12 +10,8 @@ import { runLabels } from '../reader/core-labels.ts'
 import { scriptFirst } from '../reader/core-metric-order.ts'
 import { differingNames, mergedParams } from '../reader/core-params.ts'
 import type { RunSummary } from '../reader/run-summary.ts'
-import { cutLine, widthOf } from './io/cells.ts'
 import { duration, style, table } from './io/output.ts'
-import { short } from './status/health-text.ts'
-import { roleSizes } from './status/roles-text.ts'
-
-export type Cells = (string | null)[]
+import { ranksCell, stateCell, valueCell, type Cells } from './runs-cells.ts'
 
 export interface Column {
   head: string
@@ -21,24 +19,11 @@ export interface Column {
 }
 
 const GAP = 2
-const VALUE_CHARS_MAX = 24
 const NAME_CHARS_MIN = 12
 /** The random part of a generated run ID, which other commands accept in its place. */
 const ID_SUFFIX = /^\d{8}-[\d.]+-([0-9a-f]{6})$/
 /** More cannot fit any terminal, so their cells are not computed. */
 const CANDIDATES_MAX = 50
-
-export const stateCell = ({ status, state, archived }: RunSummary): string =>
-  `${status ?? state}${archived ? ', archived' : ''}`
-
-export const ranksCell = ({ roles, ranks }: RunSummary): string | null =>
-  roles !== undefined ? roleSizes(roles) : ranks === 0 ? null : count(ranks)
-
-export function valueCell(value: unknown): string | null {
-  if (value === undefined) return null
-  if (typeof value !== 'number') return printable(short(value, VALUE_CHARS_MAX))
-  return Number.isFinite(value) && !Number.isInteger(value) ? brief(value) : String(value)
-}
 
 /**
  * @param runs With the metrics to show.
@@ -101,7 +86,7 @@ export function fittedTable(
   const hidden = candidates.length - shown.length
   const note = style('dim', `${plural(hidden, 'more column')} would not fit; see --json or rankzero ui`)
   const notes = hidden === 0 ? [] : [note]
-  const lines = [...text.split('\n').slice(0, -1), ...notes].map((line) => cutLine(line, width))
+  const lines = [...text.split('\n').slice(0, -1), ...notes].map((line) => truncate(line, width))
   const problems = runs.flatMap(({ run, why }) => (why === undefined ? [] : printable(`${run}: ${why}`)))
   return [...lines, ...problems].map((line) => `${line}\n`).join('')
 }
@@ -159,5 +144,5 @@ function cutMiddle(text: string, width: number): string {
   const letters = Array.from(text)
   let tail = ''
   while (widthOf(letters.at(-1)! + tail) <= width / 2) tail = letters.pop()! + tail
-  return cutLine(`${letters.join('')}…`, width - widthOf(tail)) + tail
+  return truncate(`${letters.join('')}…`, width - widthOf(tail)) + tail
 }

@@ -11,7 +11,7 @@ import { basename, dirname, join } from 'node:path'
 import { messageOf, RankzeroError } from '../base/errors.ts'
 import { readOwn, readPlain } from '../base/files.ts'
 import { CONFIG_BYTES_MAX } from './limits.ts'
-import { decodeText } from '../record/decode.ts'
+import { decodeText, previewText } from '../record/decode.ts'
 import { readCometFile, readDocument, type Document, type Place } from './document.ts'
 import { findSetting, type Env, type Layer } from './find.ts'
 import { commentedVariables } from './ini.ts'
@@ -126,7 +126,7 @@ const NAME = '.comet.config'
 function readIni(path: string, env: Env): Document[] {
   try {
     const read = readFile(path)
-    if (basename(path) === '.env' && !read.bytes.toString('latin1').replaceAll('\0', '').includes('COMET_')) {
+    if (basename(path) === '.env' && !previewText(read.bytes).replaceAll('\0', '').includes('COMET_')) {
       return []
     }
     return [parse(read, (text, place) => ({

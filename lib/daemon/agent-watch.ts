@@ -8,6 +8,7 @@
 import { randomUUID } from 'node:crypto'
 import { closeSync, fstatSync, openSync, readSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
+import { stripVTControlCharacters } from 'node:util'
 import { hostName, SHARED_MEMORY } from '../base/platform.ts'
 import { Evidence, evidenceFor, isSecretValue } from '../record/secret-names.ts'
 import { withoutSecrets } from '../record/secrets.ts'
@@ -122,8 +123,8 @@ function describe(status: number, output: string, env: Env): string | null {
     )
     .flatMap(([, value]) => value ?? [])
     .sort((a, b) => b.length - a.length)
-  const text = withoutSecrets(output, secrets)
-    .replace(/^ +at .*$|^rankzero: |\p{Cc}\[[\d;]*m/gmu, '')
+  const text = stripVTControlCharacters(withoutSecrets(output, secrets))
+    .replace(/^ +at .*$|^rankzero: /gmu, '')
     .replace(/[\s\p{Cc}]+/gu, ' ')
     .trim()
     .slice(-AGENT_ERROR_CHARS_MAX)

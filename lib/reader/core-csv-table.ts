@@ -19,9 +19,6 @@ export interface TypedColumn {
 export const cellNumber = (cell: string, hasDecimalComma = false): number | null =>
   numberOf(hasDecimalComma ? cell.replace(',', '.') : cell)
 
-export const encodingOf = (bytes: Uint8Array): string =>
-  ({ '255,254': 'utf-16le', '254,255': 'utf-16be' })[bytes.subarray(0, 2).join()] ?? 'utf-8'
-
 /**
  * @param isWhole False if `content` is only the start of the file, whose last line is then incomplete.
  * @param known The delimiter. If omitted, it is detected.

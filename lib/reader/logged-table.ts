@@ -1,6 +1,7 @@
 /** Finds and reads a logged table. Both readers use it, Python's through `rankzero columns`. */
 import assert from 'node:assert'
 import { dirname, extname, join } from 'node:path'
+import { decodeText } from '../record/decode.ts'
 import { errnoOf, messageOf, RankzeroError } from '../base/errors.ts'
 import { readPlain } from '../base/files.ts'
 import { printable } from '../base/printable.ts'
@@ -11,14 +12,7 @@ import type { Asset } from '../record/index.ts'
 import { nearest } from '../record/nearest.ts'
 import { ranksText } from '../record/rank-text.ts'
 import { rankOf } from '../state/model.ts'
-import {
-  encodingOf,
-  joinTables,
-  parseTable,
-  typedColumns,
-  type CsvTable,
-  type TypedColumn,
-} from './core-csv-table.ts'
+import { joinTables, parseTable, typedColumns, type CsvTable, type TypedColumn } from './core-csv-table.ts'
 import { numberOf } from './core-filter-fields.ts'
 import { TABLE_READ_BYTES_MAX } from './limits.ts'
 
@@ -121,11 +115,12 @@ const unreadable = (name: string, why: string, remedy: string): RankzeroError =>
 
 function contentOf(dir: string, { name, sha256 }: Asset, host: string): string {
   if (sha256 === null) throw unreadable(name, 'it is a reference', 'read it from the URI of that asset')
+  let bytes: Buffer | undefined
   try {
-    const bytes = readPlain(join(dirname(dir), '.assets', sha256), TABLE_READ_BYTES_MAX)
-    return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes)
+    bytes = readPlain(join(dirname(dir), '.assets', sha256), TABLE_READ_BYTES_MAX)
+    return decodeText(bytes)
   } catch (error) {
-    if (error instanceof TypeError) throw unreadable(name, 'it is neither UTF-8 nor UTF-16', READ_ITSELF)
+    if (bytes !== undefined) throw unreadable(name, messageOf(error), READ_ITSELF)
     if (errnoOf(error) !== 'ENOENT') {
       throw unreadable(name, messageOf(error), 'check the file and its permissions')
     }

@@ -1,5 +1,6 @@
 /** Signed calls to one bucket. Short failures are retried, and the region of the bucket is followed. */
 import { createHash } from 'node:crypto'
+import { backoffMs } from '../base/backoff.ts'
 import { sleep } from '../base/clock.ts'
 import { isAnswer, isUnsent, type Answer, type Failure } from '../http/core-answer.ts'
 import { HttpClient, type Connect, type HttpRequest, type WholeAnswer } from '../http/index.ts'
@@ -93,7 +94,7 @@ export class Connection {
       }
       isUnsure ||= mayHaveWorked(got)
       // Jitter keeps the writers of one bucket from returning all at once.
-      const pause = sleep(isElsewhere ? 0 : S3_RETRY_MS * 2 ** (tries - 1) * (1 + Math.random()))
+      const pause = sleep(isElsewhere ? 0 : backoffMs(tries - 1, S3_RETRY_MS) * (1 + Math.random()))
       await (request.signal === undefined ? pause : orEnd(request.signal, pause).catch(() => {}))
     }
   }

@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util'
+import widthOf from 'string-width'
 import { describe, expect, test } from 'vitest'
-import { cutLine, wrapText } from '../../lib/cli/io/cells.ts'
 import type { ShownStatus } from '../../lib/reader/live-status.ts'
 import { statusScreen } from '../../lib/cli/status/screen.ts'
 import { GOOD_HEALTH, NO_BOOKS } from '../../lib/record/run-status.ts'
@@ -67,22 +67,10 @@ describe('a run on a terminal of any size', () => {
   })
 })
 
-describe('cells', () => {
-  const RED = '\u001b[31mred\u001b[39m'
-  test('a line is cut where the terminal ends, by what it takes there', () => {
-    expect(cutLine('abcdef', 6)).toBe('abcdef')
-    expect(cutLine('abcdef', 5)).toBe('abcd…')
-    expect(cutLine('損失損失', 5)).toBe('損失…')
-    expect(cutLine('損失損失', 4)).toBe('損…')
-    expect(cutLine('a\u0301b\u0301c', 3)).toBe('a\u0301b\u0301c')
-    expect(cutLine(RED, 3)).toBe(RED)
-    expect(stripVTControlCharacters(cutLine(`${RED}der`, 4))).toBe('red…')
-  })
-  test('a text is broken between words, or where it must', () => {
-    expect(wrapText('one two three', 8)).toEqual(['one two', 'three'])
-    expect(wrapText('/a/very/long/path and', 10)).toEqual(['/a/very/lo', 'ng/path', 'and'])
-    expect(wrapText('', 8)).toEqual([''])
-  })
+test.each(['損失', 'x\u0301', '👩‍🔬'])('a name of %s is cut by its width on the terminal', (letters) => {
+  const lines = linesOf(statusOf(1, 1, { name: letters.repeat(100) }), 20, 60)
+  expect(lines.filter((line) => line.includes(letters))).not.toEqual([])
+  expect(lines.filter((line) => widthOf(line) > 60)).toEqual([])
 })
 
 test('the warning about replaced values has a command that can be pasted', () => {

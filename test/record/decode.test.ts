@@ -10,7 +10,6 @@ describe('a text is the same', () => {
     ['in UTF-8', Buffer.from(TEXT)], ['with a byte-order mark', Buffer.from(`\ufeff${TEXT}`)],
     ['in UTF-16', Buffer.from(`\ufeff${TEXT}`, 'utf16le')],
     ['in big-endian UTF-16', swapped(`\ufeff${TEXT}`)],
-    ['in UTF-16 without its mark', Buffer.from(TEXT, 'utf16le')], ['… big-endian', swapped(TEXT)],
   ])('%s', (_, bytes) => { expect(decodeText(bytes)).toBe(TEXT) })
 
   test('also when it is empty, or one letter', () => {
@@ -22,7 +21,12 @@ describe('what cannot be known is refused by name, with its line and without a w
   test.each([
     ['Windows-1252', Buffer.from('{\n"key":"Z\u00fcrich"}', 'latin1'), 'line 2 is not valid UTF-8; it may'],
     ['UTF-32', Buffer.from([0xff, 0xfe, 0, 0, 0x7b, 0, 0, 0]), 'UTF-32'],
-    ['half a character', Buffer.concat([Buffer.from('\ufeffab', 'utf16le'), Buffer.from('x')]), 'truncated'],
+    [
+      'half a character',
+      Buffer.concat([Buffer.from('\ufeffab', 'utf16le'), Buffer.from('x')]),
+      'line 1 is not valid',
+    ],
+    ['UTF-16 without its mark', Buffer.from('{}', 'utf16le'), 'UTF-16 without a byte order mark'],
     ['zero bytes', Buffer.from('ab\0\0'), 'NUL bytes'],
   ])('%s', (_, bytes, why) => {
     expect(() => decodeText(bytes)).toThrow(why)

@@ -11,6 +11,7 @@
  * listened to.
  * It reads no clock, journal or socket and keeps no data: what must be sent again is read again by the edge.
  */
+import { backoffMs } from '../../base/backoff.ts'
 import {
   ACK_STALL_MS, CLOCK_ASK_MS, CLOCK_ASK_PAUSE_MS, CLOCK_TRIP_MS, CONNECT_MS, FLIGHT_BYTES_MAX,
   PEER_SILENT_MS, RECONNECT_MS_MAX, RECONNECT_MS_MIN, REFUSED_RETRY_MS,
@@ -205,7 +206,7 @@ export class UplinkCore {
     if (this.#phase === 'down') return
     this.#phase = 'down'
     // The ceiling doubles with each failure; the floor stays, so that the pauses of many agents spread.
-    const ceiling = Math.min(RECONNECT_MS_MAX, RECONNECT_MS_MIN * 2 ** Math.min(++this.#failures, 20))
+    const ceiling = backoffMs(++this.#failures, RECONNECT_MS_MIN, RECONNECT_MS_MAX)
     this.#retryAt = now + RECONNECT_MS_MIN + this.#random() * (ceiling - RECONNECT_MS_MIN)
     for (const line of this.#lines.values()) line.reset()
     out.push({ do: 'close' }, { do: 'lost', why })

@@ -2,6 +2,7 @@
 import { createHash, type Hash } from 'node:crypto'
 import { constants, rmSync, writeFileSync } from 'node:fs'
 import { appendFile, rename } from 'node:fs/promises'
+import { Mutex } from 'async-mutex'
 import { contentPath, isThere, makeStore, storeOf } from '../../artifact/index.ts'
 import { ASSET_BYTES_MAX } from '../../artifact/limits.ts'
 import { modesOf, setContentMode } from '../../artifact/store/sharing.ts'
@@ -15,7 +16,7 @@ export class FileReceiver {
   readonly #parent: string
   readonly #drafts = new Map<string, { path: string; hash: Hash; offset: number }>()
   /** Several nodes may send the same file. */
-  #turn: Promise<unknown> = Promise.resolve()
+  readonly #turn = new Mutex()
   #isClosed = false
 
   constructor(parent: string) {
@@ -25,7 +26,7 @@ export class FileReceiver {
   /** Resolves to the answer, and never rejects. */
   take(piece: Piece): Promise<Piece> {
     const { sha256, size } = piece
-    const answer = async (): Promise<Piece> => {
+    return this.#turn.runExclusive(async () => {
       try {
         const isStored = isThere(this.#parent, piece) || (await this.#append(piece))
         return { sha256, size, offset: this.#drafts.get(sha256)?.offset ?? 0, isStored }
@@ -33,10 +34,7 @@ export class FileReceiver {
         this.#discard(sha256)
         return { sha256, size, offset: 0, error: `the head node cannot store it: ${messageOf(error)}` }
       }
-    }
-    const answered = this.#turn.then(answer)
-    this.#turn = answered
-    return answered
+    })
   }
 
   /** Removes the partial copies of killed aggregators. */

@@ -6,6 +6,7 @@
  * would end in the middle.
  */
 import type { Consumer, RecordsBatch } from '@platformatic/kafka'
+import { backoffMs } from '../../base/backoff.ts'
 import { sleep } from '../../base/clock.ts'
 import { RankzeroError } from '../../base/errors.ts'
 import { Cluster, type Topic } from './client.ts'
@@ -97,7 +98,7 @@ export class TopicReader implements Source {
         this.#session = null
         cluster.close()
       }
-      await sleep(Math.min(RELAY_RETRY_MS_MAX, RELAY_RETRY_MS_MIN * 2 ** this.#failures), true)
+      await sleep(backoffMs(this.#failures, RELAY_RETRY_MS_MIN, RELAY_RETRY_MS_MAX), true)
     }
   }
 

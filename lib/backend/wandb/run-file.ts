@@ -1,6 +1,7 @@
 import { constants } from 'node:fs'
 import { copyFile, mkdir, open, rename, rm, type FileHandle } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { Mutex } from 'async-mutex'
 import { messageOf } from '../../base/errors.ts'
 import { WANDB_READ_BYTES, WANDB_TAIL_BYTES } from './limits.ts'
 import { syncNames } from '../append-file.ts'
@@ -51,7 +52,7 @@ export class RunFile {
   private isTorn = false
   /** Another process may have the file by now. */
   private isReleased = false
-  private queue: Promise<unknown> = Promise.resolve()
+  private readonly queue = new Mutex()
 
   /** `first`: what the file begins with; null: that is not known yet. */
   constructor(path: string, first: () => Uint8Array[] | null) {
@@ -258,11 +259,9 @@ export class RunFile {
   }
 
   private tried(work: () => Promise<void>): Promise<Outcome> {
-    const outcome = this.queue.then(work).then(
+    return this.queue.runExclusive(work).then(
       (): Outcome => ({ is: 'done' }),
       (error: unknown): Outcome => ({ is: 'later', message: `${this.path}: ${messageOf(error)}` }))
-    this.queue = outcome
-    return outcome
   }
 }
 

@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process'
+import { stripVTControlCharacters } from 'node:util'
 import {
   closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync,
 } from 'node:fs'
@@ -196,7 +197,7 @@ export class Upload {
     const login = loginOf(this.access, process.env)
     let safe = 'key' in login && login.key !== '' ? log.replaceAll(login.key, 'the key') : log
     for (const secret of headerSecretsOf(process.env)) safe = safe.replaceAll(secret, '(a header value)')
-    const lines = safe.slice(-WANDB_SAID_CHARS).replace(/\x1b\[[\d;]*m/g, '').split(/[\r\n]+/)
+    const lines = stripVTControlCharacters(safe.slice(-WANDB_SAID_CHARS)).split(/[\r\n]+/)
     return lines.filter((line) => line.trim() !== '').join('; ')
   }
 }

@@ -9,7 +9,7 @@ import { withAxes, type AxisLabel } from './axes.ts'
 import { blockedByDisk, blockedStatus, findRunOrFault } from './disk-fault.ts'
 import { lookAt, type ShownStatus } from '../../reader/live-status.ts'
 import type { FoundRun } from '../../reader/find-run.ts'
-import { statusScreen, type Size } from './screen.ts'
+import type { Size } from './screen.ts'
 import { statusText } from './text.ts'
 import { Patience, Viewer } from '../../reader/status-watcher.ts'
 import { lookWithAssets } from '../../reader/missing-assets.ts'
@@ -86,13 +86,13 @@ export interface View {
   found: FoundRun
   json: boolean
   glob?: string | undefined
-  /** Of a terminal that is drawn on; else all is shown. */
-  size?: Size
+  /** Lays the status out for a terminal; by default, all is shown. */
+  draw?: typeof statusText
 }
 
 /** @throws RankzeroError DAMAGED when the file is none of an aggregator. */
 export function shown(
-  { found, json, glob, size }: View, picture?: RunStatus | null, x?: AxisLabel,
+  { found, json, glob, draw = statusText }: View, picture?: RunStatus | null, x?: AxisLabel,
 ): { status: ShownStatus; text: string } {
   try {
     const status = lookWithDisk(found, picture)
@@ -101,10 +101,7 @@ export function shown(
     const notes = status.notes?.replaceAll(/\s+/g, ' ')
     // Findings are made printable line by line, where they are shown.
     const printable = { ...printableAll({ ...status, ...notes && { notes } }), findings: status.findings }
-    const now = wallMs()
-    const text = size === undefined ? statusText(printable, now, glob, x)
-      : statusScreen(printable, now, size, glob, x)
-    return { status, text }
+    return { status, text: draw(printable, wallMs(), glob, x) }
   } catch (error) {
     const what = `the status file of run ${found.run} in ${found.dir} is damaged: ${messageOf(error)}`
     throw new RankzeroError('DAMAGED', what, 'use rankzero audit or rankzero export, which read the ledger')
@@ -134,11 +131,14 @@ const [CLEAR, DONE] = ['\u001b[?7l\u001b[H\u001b[J', '\u001b[?7h']
 /** On a terminal one picture, redrawn; in a pipe a new one only when something changed. */
 async function watch(view: View, viewer: Viewer): Promise<void> {
   const redraw = process.stdout.isTTY && !view.json
+  // Its Unicode tables are slow to load.
+  const screen = redraw ? await import('./screen.ts') : null
+  const draw: View['draw'] = screen === null ? statusText
+    : (status, now, ...rest) => screen.statusScreen(status, now, sizeOf(process.stdout), ...rest)
   const patience = new Patience()
   for (let last = ''; ; ) {
     const begun = monotonicMs()
-    const size = redraw ? sizeOf(process.stdout) : undefined
-    const { status, text } = await shownNow({ ...view, size }, viewer)
+    const { status, text } = await shownNow({ ...view, draw }, viewer)
     const mark = JSON.stringify([
       status.state, status.books, status.failed.length, status.members.length, troublesOf(status),
     ])

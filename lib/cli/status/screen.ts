@@ -4,8 +4,9 @@
  * In: a status, the size of the window. Out: at most so many lines, none longer than the window is wide.
  * Invariant: what needs a look comes first: state, health, ranks; then metrics; then what hardly changes.
  */
+import truncate from 'cli-truncate'
+import wrap from 'wrap-ansi'
 import { count } from '../../base/terminal.ts'
-import { cutLine, wrapText } from '../io/cells.ts'
 import type { ShownStatus } from '../../reader/live-status.ts'
 import { style } from '../io/output.ts'
 import type { AxisLabel } from './axes.ts'
@@ -47,7 +48,7 @@ export function statusScreen(
     : tableLines(all, 'metrics', room, (listed) => metricTable(status, listed, x),
       glob === undefined ? '; filter with --metric GLOB' : ''))
   const more = rest.flatMap(({ lines }) => lines.length <= room ? take(lines) : [])
-  return [...top, ...more, ...ranks, ...values].map((line) => `${cutLine(line, size.columns)}\n`).join('')
+  return [...top, ...more, ...ranks, ...values].map((line) => `${truncate(line, size.columns)}\n`).join('')
 }
 
 /** An empty line, the head, and as many rows as fit into `room`; what is left out is counted in the last. */
@@ -67,7 +68,7 @@ const linesOf = (text: string): string[] => text.split('\n').slice(0, -1)
 function groupsOf(fields: readonly Field[], columns: number): { name: string; lines: string[] }[] {
   const groups: { name: string; lines: string[] }[] = []
   for (const [name, text] of fields) {
-    const [head = '', ...tail] = wrapText(text, Math.max(20, columns - LABEL_CELLS))
+    const [head = '', ...tail] = wrap(text, Math.max(20, columns - LABEL_CELLS), { hard: true }).split('\n')
     const lines = [fieldLine([name, head]), ...tail.map((line) => `${' '.repeat(LABEL_CELLS)}${line}`)]
     if (name === '' && groups.length > 0) groups.at(-1)!.lines.push(...lines)
     else groups.push({ name, lines })

@@ -5,6 +5,7 @@ import { extname } from 'node:path'
 import { openPlain } from '../../base/files.ts'
 import { ASSET_BYTES_MAX } from '../../artifact/limits.ts'
 import { csvLine, delimiterOf } from '../../record/csv.ts'
+import { decodeText } from '../../record/decode.ts'
 import { plain } from '../values/plain.ts'
 import type { TableSource } from '../types.ts'
 import { withHome } from '../../base/home.ts'
@@ -81,7 +82,7 @@ function readFile(path: string): string[][] {
   const file = openPlain(withHome(path))
   try {
     if (fstatSync(file).size > ASSET_BYTES_MAX) throw new Error(refusal)
-    const text = decode(readFileSync(file))
+    const text = decodeText(readFileSync(file))
     const [hint = '', named] = /^sep=([,;\t])\r?\n/.exec(text) ?? []
     const found = named ?? (delimiter === ',' ? delimiterOf(`${text.slice(0, SAMPLE_CHARS)}\n`) : delimiter)
     const rows = readCsv(text.slice(hint.length), found)
@@ -97,17 +98,6 @@ function withDecimalPoints(rows: string[][]): string[][] {
     row.flatMap((cell, at) => DECIMAL.test(cell) ? [] : at)))
   return rows.map((row) =>
     row.map((cell, at) => isText.has(at) || !DECIMAL.test(cell) ? cell : cell.replace(',', '.')))
-}
-
-function decode(content: Buffer): string {
-  const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[content.toString('hex', 0, 2)] ?? 'utf-8'
-  try {
-    const text = new TextDecoder(encoding, { fatal: true }).decode(content)
-    if (!text.includes('\0')) return text
-  } catch (error) {
-    if (!(error instanceof TypeError)) throw error
-  }
-  throw new Error('the file is neither UTF-8 nor UTF-16 with a byte order mark: save it as UTF-8')
 }
 
 function readCsv(text: string, delimiter: string): string[][] {

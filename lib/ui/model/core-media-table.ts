@@ -1,5 +1,6 @@
 /** Reads and sorts a logged CSV table. Pure. */
-import { cellNumber, encodingOf, parseTable, type CsvTable } from '../../reader/core-csv-table.ts'
+import { previewText } from '../../record/decode.ts'
+import { cellNumber, parseTable, type CsvTable } from '../../reader/core-csv-table.ts'
 import { formatValue } from './core-units.ts'
 
 export interface MediaTable extends CsvTable {
@@ -14,7 +15,7 @@ export interface TableOrder {
 
 /** `isWhole`: false if `bytes` are only the start of the file, whose last line is then incomplete. */
 export const tableOf = (bytes: Uint8Array, isWhole: boolean): MediaTable =>
-  withTypes(parseTable(new TextDecoder(encodingOf(bytes)).decode(bytes), isWhole))
+  withTypes(parseTable(previewText(bytes), isWhole))
 
 export function withTypes(table: CsvTable): MediaTable {
   const { head, rows, hasDecimalComma } = table

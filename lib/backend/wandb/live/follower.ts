@@ -1,4 +1,5 @@
 /** Follows a run file while it grows, and decides when sender.ts makes its requests. */
+import { Mutex } from 'async-mutex'
 import { present } from '../../../base/assert.ts'
 import { monotonicMs, sleep, wallMs } from '../../../base/clock.ts'
 import { plural } from '../../../base/terminal.ts'
@@ -45,7 +46,7 @@ export class Follower {
     files: new Failures(),
   }
   readonly #unsupported = unsupportedText(process.env)
-  #serial: Promise<unknown> = Promise.resolve()
+  readonly #serial = new Mutex()
   #timer: NodeJS.Timeout | undefined
   #uploads: Promise<void> | null = null
   #ending: Promise<Outcome> | null = null
@@ -228,7 +229,7 @@ export class Follower {
     const { server } = this.#options
     const watch = setInterval(() => log.isTakenOver && server.close(), WANDB_LOOK_MS)
     try {
-      await this.#serial
+      await this.#serial.waitForUnlock()
       if (sender.position.ended !== status) await this.#announceEnd(sender, status)
       await this.#uploads
       await this.#uploadFiles(sender)
@@ -263,7 +264,7 @@ export class Follower {
   /** Runs `work` after all earlier work, with the run created on the server. */
   #inTurn<Result>(work: (sender: Sender) => Promise<Result>): Promise<Result> {
     const { server, place } = this.#options
-    const result = this.#serial.then(async () => {
+    return this.#serial.runExclusive(async () => {
       if (this.#phase === 'closed') throw new Error('delivery has stopped')
       const sender = (this.#sender ??= new Sender(
         this.#options,
@@ -275,8 +276,6 @@ export class Follower {
       }
       return work(sender)
     })
-    this.#serial = result.catch(() => {})
-    return result
   }
 
   /** What is new while the job runs. */

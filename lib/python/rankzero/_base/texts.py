@@ -2,7 +2,13 @@
 
 Python decodes paths, arguments and the environment by the locale; Node always decodes them as UTF-8.
 """
+import json
 import os
+
+
+def decode_file(content: bytes) -> str:
+    """The text of a file in UTF-8 or UTF-16, without a byte order mark. Raises UnicodeDecodeError."""
+    return content.decode(json.detect_encoding(content))
 
 
 def as_utf8(native: str) -> str:

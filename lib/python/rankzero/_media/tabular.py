@@ -5,7 +5,6 @@ It writes the same bytes as lib/logger/assets/tabular.ts.
 pandas, polars and NumPy are never imported. Text that a spreadsheet would run as a formula stays text.
 """
 
-import codecs
 import math
 import os
 import re
@@ -19,6 +18,7 @@ from .._base.dtensor import whole
 from .._base.fields import fields_of
 from .._base.format import json_bytes
 from .._base.limits import ASSET_BYTES_MAX
+from .._base.texts import decode_file
 
 FORMULA = re.compile(r"'*[\s\ufeff]*[=+\-@＝＋－＠]")
 NUMBER = re.compile(r"[-+]?(Infinity|(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?)", re.I | re.A)
@@ -207,9 +207,8 @@ def _with_decimal_points(rows: list[list[str]]) -> list[list[str]]:
 
 
 def _decode(content: bytes) -> str:
-    is_utf16 = content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
     try:
-        text = content.decode("utf-16" if is_utf16 else "utf-8-sig")
+        text = decode_file(content)
         if "\0" not in text:
             return text
     except UnicodeDecodeError:

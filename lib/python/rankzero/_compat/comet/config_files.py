@@ -1,6 +1,5 @@
 """Reads `.env` and `.comet.config` as the backend does (lib/config/ini.ts and layers.ts)."""
 
-import json
 import os
 import re
 import shutil
@@ -8,6 +7,7 @@ from collections.abc import Iterator
 from functools import cache
 from typing import Any, NamedTuple
 
+from ..._base.texts import decode_file
 from ..shims import say_once
 
 FILE = ".comet.config"
@@ -58,7 +58,7 @@ def _read(path: str) -> dict[str, str]:
     try:
         with open(path, "rb") as file:
             data = file.read()
-        lines = [line.strip() for line in re.split(r"[\r\n]", data.decode(json.detect_encoding(data)))]
+        lines = [line.strip() for line in re.split(r"[\r\n]", decode_file(data))]
     except (OSError, ValueError) as error:
         if not is_env or b"COMET_" in data:
             # The text of the error may quote an API key.

@@ -9,6 +9,7 @@ from math import exp, log
 from statistics import NormalDist
 from typing import Any
 
+from ..._base.texts import decode_file
 from ..._base.values import plain
 from ..._logger.purpose import opening_for
 from .. import search_space, searches
@@ -168,7 +169,7 @@ def _choice(value: Any, choices: Collection[str], field: str, owner: str) -> str
 def _read(path: Any) -> Any:
     with open(path, "rb") as file:
         data = file.read()
-    text = data.decode(json.detect_encoding(data)).strip()
+    text = decode_file(data).strip()
     try:
         return json.loads(text)
     except ValueError:
