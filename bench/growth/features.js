@@ -1,4 +1,5 @@
 /** Single features beside the tools that they replace, at two sizes. The work is in features/cases.py. */
+import { mkdirSync } from 'node:fs'
 import { BENCH_PYTHON, benchPath, RANKZERO } from '../kit.js'
 import { lower } from '../long/definitions.js'
 import { PYTHON, Workspace } from '../long/workspace.js'
@@ -73,7 +74,19 @@ for step in range(${rows / METRICS}):
 async function secondsOf(space, { name, isWrapped }, side, size, dir = space.newDirectory()) {
   const wrapper = isWrapped && side === 'rankzero' ? [...RANKZERO, 'run', '--'] : []
   const script = [BENCH_PYTHON, benchPath('features/cases.py'), name, side, String(size)]
-  const command = [...ISOLATED, 'env', ...SETTINGS, `RANKZERO_DIR=${dir}`, ...wrapper, ...script]
+  // The cases and their peers write to the working directory.
+  const folder = space.newDirectory()
+  mkdirSync(folder, { recursive: true })
+  const command = [
+    ...ISOLATED,
+    'env',
+    '-C',
+    folder,
+    ...SETTINGS,
+    `RANKZERO_DIR=${dir}`,
+    ...wrapper,
+    ...script,
+  ]
   return Number(/seconds (\S+)/.exec((await space.measure(command)).output)[1])
 }
 
