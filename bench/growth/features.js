@@ -1,5 +1,4 @@
 /** Single features beside the tools that they replace, at two sizes. The work is in features/cases.py. */
-import { mkdirSync } from 'node:fs'
 import { BENCH_PYTHON, benchPath, RANKZERO } from '../kit.js'
 import { lower } from '../long/definitions.js'
 import { PYTHON, Workspace } from '../long/workspace.js'
@@ -76,7 +75,6 @@ async function secondsOf(space, { name, isWrapped }, side, size, dir = space.new
   const script = [BENCH_PYTHON, benchPath('features/cases.py'), name, side, String(size)]
   // The cases and their peers write to the working directory.
   const folder = space.newDirectory()
-  mkdirSync(folder, { recursive: true })
   const command = [
     ...ISOLATED,
     'env',
