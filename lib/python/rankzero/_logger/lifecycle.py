@@ -191,7 +191,7 @@ class Lifecycle:
         return self._journal.run_id() or (None if self.delivery is None else self.delivery.run_id())
 
     def wait_for_id(self, find: Callable[[], str | None]) -> None:
-        """After one wait in vain, later calls return at once."""
+        """It waits in vain only once, so that a loop that reads the ID is not held up at each turn."""
         until = monotonic() + ID_WAIT_MS / 1000
         while find() is None and self._may_wait:
             if monotonic() > until or not self._expects_answer():

@@ -119,7 +119,6 @@ class WorkerRun(Run, RunState):
         self._dir = facts.dir
         self._named = tuple((what, facts.open[what]) for what in ("project", "name") if what in facts.open)
         self._display_name = facts.open.get("name") or ""
-        """`id` waits only once, so that a loop that reads it is not held up at each turn."""
         self._step = -1
         self._layouts: List[Layout] = []
         self._shapes = shapes = Shapes(self._add_layout)
