@@ -44,7 +44,8 @@ import { SystemMetrics } from './system/system.ts'
 import { Uplink } from './uplink/uplink.ts'
 
 const UNREACHABLE = 'cannot reach the head node, so this node keeps its data and continues to try. Check '
-  + 'that the job has started there, and that both nodes share the runs directory or RANKZERO_SECRET_FILE'
+  + 'that the job has started there, that both nodes have the same release of rankzero, and that they '
+  + 'share the runs directory or RANKZERO_SECRET_FILE'
 const IN_SCRIPT = '. If a script starts mpirun with no rank on its own host, put rankzero run '
   + 'directly before mpirun, and not before the script'
 const SEPARATE = 'cannot reach the head node, so this node stores its part of the run separately. Give '
@@ -185,11 +186,12 @@ export class Shift {
       report: new UploadReport(uploads, `agent-${meeting}`, options.hasExitTimeout !== true),
     })
     this.#artifacts = new Artifacts({ dir, node, notes, storer, fileSender })
-    this.#seeker = new Seeker({ get meeting() { return head() }, dir, lockDir, node, secretFile, notes })
+    const warn = (line: string): void => this.#warn(line, true)
+    this.#seeker = new Seeker({ get meeting() { return head() }, dir, lockDir, node, secretFile, notes, warn })
     const seeker = this.#seeker
     this.#uplink = new Uplink({
       get meeting() { return head() }, get run() { return seeker.joins ?? run }, seeker, feeds, notes, probes,
-      fileSender, welcomed: (body) => this.#welcomed(body),
+      warn, fileSender, welcomed: (body) => this.#welcomed(body),
       questions: this.#questions,
       isStoring: (at) => this.#owned().some((one) => this.#artifacts.isAwaited(one, at)),
       done: (feed) => this.#remove(feed),

@@ -10,6 +10,7 @@ import { drainFacts, isNextJob } from '../state/session-facts.ts'
 import {
   decodeBatch,
   decodeFrame,
+  MixedReleases,
   type Bodies,
   type End,
   type EndRequest,
@@ -62,6 +63,7 @@ export interface Served {
   stops?: Stops
   /** A trainer waits at its exit for the end of the run. */
   requestEnd?: (endAfter: EndRequest) => void
+  onMixedReleases?: (warning: string) => void
 }
 
 export type Reply = <T extends FrameType>(type: T, body: Bodies[T]) => void
@@ -102,6 +104,7 @@ export class Intake {
       this.dispatch(frame, now, reply)
     } catch (error) {
       if (++this.malformed === 1) this.report(`dropped a frame: ${messageOf(error)}`)
+      if (error instanceof MixedReleases) this.served.onMixedReleases?.(error.warning)
       const known = error instanceof RankzeroError ? error : null
       reply('REFUSE', {
         code: known?.code ?? 'DAMAGED',
@@ -124,9 +127,8 @@ export class Intake {
     } else if (frame.type === 'SKIP') this.skip(frame.body, now, reply)
     else if (frame.type === 'END') this.end(frame.body, now, reply)
     else if (frame.type === 'BEAT' && 'instances' in frame.body) {
-      const { instances, agent, offset, denied, sentAt, time, endAfter, probes, versions } = frame.body
+      const { instances, agent, offset, denied, sentAt, time, endAfter, probes } = frame.body
       const files = agent === undefined ? {} : this.served.files?.onHeartbeat(agent, frame.body)
-      const news = versions === undefined ? undefined : this.served.files?.versionUpdatesSince(versions)
       if (time !== undefined) this.served.tell?.(time)
       // A relay speaks for whom it has seen until it sees his end.
       this.state.heard(instances, time === undefined ? now : Infinity, sentAt)
@@ -141,7 +143,7 @@ export class Intake {
         .filter((instance) => this.state.roster.get(instance)?.state === 'rank-conflict')
       const rejected = conflicts.length === 0 ? {} : { conflicts }
       const replies = probes && this.served.diagnosis?.observe(probes, now, offset ?? 0)
-      const probed = { ...replies && { probes: replies }, ...news && { versions: news } }
+      const probed = replies && { probes: replies }
       const { questions, isStoring = false } = frame.body
       const beat = { sentAt, now, state: this.served.state() }
       const answers = questions

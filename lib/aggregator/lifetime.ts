@@ -16,6 +16,8 @@ interface Events {
   fault: [why: string | null]
   /** A backend or the bucket has something new to report. */
   deliveryChanged: []
+  /** A peer of another release was refused. */
+  mixedReleases: [warning: string]
   /** The next tick should come within this time. */
   wake: [ms: number]
 }

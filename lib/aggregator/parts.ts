@@ -90,6 +90,7 @@ export class Parts {
       overruledMetadata(state, context.session),
       refusedKey(run, context.session),
       redactions(),
+      mixedReleases(context),
       cometWriters(context),
       summarizer(context),
       this.versions,
@@ -222,6 +223,12 @@ function newGaps({ state }: PartsContext): Part {
       )
     },
   }
+}
+
+function mixedReleases({ lifetime }: PartsContext): Part {
+  const notices: Notice[] = []
+  lifetime.once('mixedReleases', (line) => notices.push({ id: 'mixed-releases', line }))
+  return { notices }
 }
 
 function indexing(

@@ -67,6 +67,7 @@ export function withServices(open: OpenRun): ServedRun {
       open: () => session.state === 'live' || session.state === 'refused',
       tell: (time) => open.relayClock?.tell(time),
       requestEnd: (endAfter) => end.request(endAfter),
+      onMixedReleases: (warning) => lifetime.emit('mixedReleases', warning),
     },
     state,
     committer,
@@ -93,6 +94,7 @@ function subscribed(run: ServedRun): ServedRun {
     status.changed()
     parts.announceDelivery()
   })
+  lifetime.on('mixedReleases', () => status.changed())
   lifetime.on('keyInDoubt', (why) => {
     if (why !== null) outboxes.interrupt(why)
   })

@@ -14,8 +14,8 @@ import { wallMs } from './clock.ts'
 import { TEMPORARY_IDLE_MS } from './limits.ts'
 import { bootId, namespaceInode, pidExists } from './platform.ts'
 
-/** `.<namespace>-<pid>-<random>.tmp`, or `.<pid>.tmp` as earlier versions wrote it. */
-const SUFFIX = /^\.(?:([0-9a-f]{12})-(\d+)-[0-9a-f]{12}|\d+)\.tmp$/
+/** `.<namespace>-<pid>-<random>.tmp` */
+const SUFFIX = /^\.([0-9a-f]{12})-(\d+)-[0-9a-f]{12}\.tmp$/
 
 let namespace: string | undefined
 

@@ -34,12 +34,16 @@ const OPTIONS = new Map(
   ),
 )
 
-/** Clients of earlier releases read the replies from stdout, which now has the workers' output. */
-let replies: number | undefined
+/** The file descriptor of the launcher's pipe, because stdout has the workers' output. */
+let replies = -1
 let isOpen = false
 
 export async function runSession(): Promise<number> {
-  if (process.argv[3] !== undefined) replies = uninherited(Number(process.argv[3]))
+  if (process.argv[3] === undefined) {
+    const message = 'no session was opened, because the launcher passed no file descriptor for replies'
+    throw new RankzeroError('USAGE', message, 'install the same release of the client and the command')
+  }
+  replies = uninherited(Number(process.argv[3]))
   // Ctrl-C is for the workers, also in a disabled session.
   process.on('SIGINT', () => {})
   // A dead launcher takes no output, but its workers still need their supervisor.
@@ -78,8 +82,7 @@ function refuse(error: unknown): void {
 function reply(line: object): void {
   isOpen = true
   try {
-    if (replies === undefined) process.stdout.write(`${JSON.stringify(line)}\n`)
-    else writeFileSync(replies, `${JSON.stringify(line)}\n`)
+    writeFileSync(replies, `${JSON.stringify(line)}\n`)
   } catch {
     // The launcher is gone.
   }

@@ -19,9 +19,7 @@ function withStoredSteps({ processes }: Ranks): ObservedProcess[] {
   )
 }
 
-/** Probes of earlier releases have only `stepOffset`. */
-const offsetOf = ({ counters }: ObservedProcess): number | undefined =>
-  counters['chartOffset'] ?? (counters['chartFrom'] === undefined ? counters['stepOffset'] : undefined)
+const offsetOf = ({ counters }: ObservedProcess): number | undefined => counters['chartOffset']
 
 function fromHistory({ latest }: ObservedProcess, update: number): number | undefined {
   const pairs = HISTORIES.flatMap((type) => latest.get(type)?.record['steps'])

@@ -112,13 +112,11 @@ export function openWorker(
 export function openChild(who: Who, owner: Owner, options: InitOptions, since: number): WorkerRun {
   const { env, node, say } = who
   const cli = findCli(env, say)
-  const { rank, worldSize, localRank, meeting, instance, role, pool } = owner
-  const dir = owner.dir || findSetting('dir', { env, onInvalid: () => {} }).value
+  const { rank, worldSize, localRank, meeting, instance, role, pool, dir, job } = owner
   if (options.dir != null && readSettings({ dir: options.dir }, {}, () => {}).dir !== dir) {
     say(`init({ dir }) is ignored, because this process logs to its parent's run in ${dir}. `
       + 'Pass another name for a separate run.')
   }
-  const job = owner.job || meeting
   const origin: Origin = {
     ...originOf(who, dir, cli), meeting, run: null, rank, worldSize, localRank, ...role && { jobRole: role },
     // A pool has no fixed ranks to share, so the child of a pool process is one more member.

@@ -59,16 +59,15 @@ export interface RunClaim extends Start {
   labels: string
   /** See `configDigest`. */
   config: string
-  /** This and the next fields are absent in the claims of earlier releases. */
-  program?: Program
+  program: Program
   /** `init()` resumes the job's `first` run by its ID, or a `key`; or the whole `job` has a resume mode. */
-  resumes?: 'first' | 'key' | 'job' | ''
+  resumes: 'first' | 'key' | 'job' | ''
   /** Its `command` is the name of a training that Ray starts and restarts. */
   managed?: boolean
   /** See `stepOf`. */
-  step?: string
+  step: string
   /** On a peer, the head's `home`. */
-  root?: string
+  root: string
   /** Its node is undeclared, so the nodes that lack the earlier launches follow rank 0's decision. */
   undeclared?: boolean
 }

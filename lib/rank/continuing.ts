@@ -105,7 +105,7 @@ function followsByKind({ before }: History, same: Launch | undefined, { kind }: 
 }
 
 const ofScript = ({ before }: History, mine: RunClaim): Launch[] =>
-  before.filter((launch) => peerOf(launch, mine).claim.program?.script === mine.program?.script)
+  before.filter((launch) => peerOf(launch, mine).claim.program.script === mine.program.script)
 
 /** The other nodes of a launch know nothing of what has run on this one alone. */
 const ofOtherRuns = (all: readonly Launch[], own: Launch, mine: RunClaim): RunClaim[] =>
@@ -115,7 +115,7 @@ const ofOtherRuns = (all: readonly Launch[], own: Launch, mine: RunClaim): RunCl
 
 /** A trainer's `fit()` from a checkpoint is a resume option too. */
 export const hasResumeOption = ({ kind, program }: RunClaim): boolean =>
-  kind === 'continuation' || program?.hasResumeOption === true
+  kind === 'continuation' || program.hasResumeOption === true
 
 /** If the run began with a resume option, that may name the checkpoint that it fine-tunes. */
 function addsResumeOption(history: History, mine: RunClaim): boolean {
@@ -127,11 +127,11 @@ function addsResumeOption(history: History, mine: RunClaim): boolean {
 function repeatsCommand(theirs: RunClaim, mine: RunClaim): boolean {
   // Code from standard input has only its config to be recognized by.
   if (mine.command.length === 0 && mine.config === '') return false
-  return mine.program?.commands.some((one) => theirs.program?.commands.includes(one)) === true
+  return mine.program.commands.some((one) => theirs.program.commands.includes(one))
 }
 
 const repeatsConfig = (theirs: RunClaim, mine: RunClaim): boolean =>
-  theirs.program?.config === mine.program?.config
+  theirs.program.config === mine.program.config
 
 const isRenamed = (theirs: RunClaim, mine: RunClaim): boolean =>
   NAMES.some((by) => namesAnother(mine[by], theirs[by]))

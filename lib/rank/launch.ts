@@ -57,7 +57,7 @@ export const hasSameStart = ({ members }: Launch, mine: RunClaim): boolean =>
     const isSameNode = claim.node !== null && claim.node === mine.node
     if (isSameNode && !(agree(claim.launcher, mine.launcher) && claim.restarts === mine.restarts))
       return false
-    if (!agree(claim.step ?? '', mine.step ?? '')) return false
+    if (!agree(claim.step, mine.step)) return false
     return claim.world === mine.world && claim.id === mine.id && agree(claim.master, mine.master)
   })
 

@@ -13,7 +13,6 @@ export interface Owner {
   localRank: number
   /** Of its present run. */
   meeting: string
-  /** '' here and below: an older version wrote the mark. */
   instance: string
   job: string
   /** See `namedOf`. */
@@ -48,7 +47,7 @@ export function parseOwner(env: Env, facts: Facts): Owner | null {
     ...role && { role }, ...pool === 'pool' && { pool: true },
     .../^\d{1,16}$/.test(last) && { lastStep: Number(last) }, ...config && { config },
   }
-  if (!(owner.rank < owner.worldSize) || Number.isNaN(owner.localRank) || owner.meeting === '') return null
+  if (!(owner.rank < owner.worldSize) || Number.isNaN(owner.localRank) || owner.dir === '') return null
   const near = owner.pid === facts.pid || facts.ancestors.some((process) => process.pid === owner.pid)
   return near ? owner : null
 }

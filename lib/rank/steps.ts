@@ -41,7 +41,7 @@ const isOnOneNode = ({ nodes, master }: RunClaim): boolean => nodes === 1 || mas
 /** The same for the first rank of a launch on each of its nodes. */
 export function launchKey(own: NodeLog, mine: RunClaim): string {
   if (isOnOneNode(mine)) return mine.claim
-  const nameOf = ({ step, world, program }: RunClaim): string => `${step} ${world} ${program?.script}`
+  const nameOf = ({ step, world, program }: RunClaim): string => `${step} ${world} ${program.script}`
   const placements = place(own.events)
   const ordinal = claimsOf(own)
     .filter((one) => nameOf(one) === nameOf(mine) && placements.get(one.claim)?.launchId === one.claim)

@@ -31,8 +31,8 @@ export interface RunLine extends Omit<ListedRun, 'verdict'>, RunOutline {
 }
 
 /**
- * `GET api/runs?since=N`: all changes, with all metrics.
- * `GET api/run-changes?since=N`: one page of them, with all metrics or, after `columns=1`, each `metric=…`.
+ * `GET api/run-changes?since=N`: one page of the changes, with all metrics or, after `columns=1`, each
+ * `metric=…`.
  */
 export interface RunsAnswer {
   /** What to ask since, the next time. */

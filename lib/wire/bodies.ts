@@ -148,8 +148,6 @@ const welcome = z.object({
   startedAt: z.optional(ms),
   /** This run is of one pod of the job, which found no other. */
   apart: z.optional(z.literal(true)),
-  /** It takes FILE frames, which earlier releases refuse. */
-  takesFiles: z.optional(z.literal(true)),
   /** The run has files, so a new agent should ask for the missing ones with `missingFrom`. */
   hasFiles: z.optional(z.literal(true)),
   /** Acknowledged artifact calls (JSON) of these instances whose files are not stored. */
@@ -194,7 +192,7 @@ export const probeIdentitySchema: z.ZodMiniType<ProbeIdentity> = z.object({
 
 /** The fields of a probe's identity.json that only its agent needs. */
 export const probeFileSchema = z.looseObject({
-  version: z.literal(1),
+  version: z.literal(2),
   meeting: id,
   job: z.nullish(id),
   procStart: whole,
@@ -210,7 +208,7 @@ const counters = z.custom<FullObservation['counters']>((value) =>
 
 const fullObservation: z.ZodMiniType<FullObservation> = z.object({
   identity: probeIdentitySchema,
-  revision: z.optional(whole),
+  revision: whole,
   alive: z.boolean(),
   withdrawn: z.optional(z.literal(true)),
   counters,
@@ -279,8 +277,6 @@ const beatUp = z.object({
   missingFrom: z.optional(whole),
   /** Its ranks have ended, and it is still sending their files. The number grows with its progress. */
   uploading: z.optional(whole),
-  /** Asks for the run's versions, unless they still have this stamp. */
-  versions: z.optional(text),
   /** Those without a final answer (record/answers.ts), and whether the files of a version are being read. */
   questions: z.optional(z.array(question)),
   isStoring: z.optional(z.boolean()),
@@ -302,7 +298,6 @@ const beatDown = z.object({
   missing: z.optional(z.object({ from: whole, files: z.array(pendingFile) })),
   /** Instances of the heartbeat whose rank another process holds. */
   conflicts: z.optional(z.array(id)),
-  versions: z.optional(z.object({ run: text, stamp: text, text })),
   answers: z.optional(z.array(answer)),
   /** Instances of the heartbeat, each with its `StopMark`. */
   stops: z.optional(z.array(z.tuple([id, whole]))),

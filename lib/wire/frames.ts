@@ -19,11 +19,26 @@ import { schemas } from './bodies.ts'
 import { damaged } from './damaged.ts'
 import { pack, unpack } from './msgpack.ts'
 
-/** First byte of every frame and `protocol` in HELLO. */
-export const PROTOCOL_VERSION = 1
+/** First byte of every frame and `protocol` in HELLO. Every change to a frame raises it. */
+export const PROTOCOL_VERSION = 2
 const HEAD_BYTES = 8
 const CRC_BYTES = 4
 const SAME_VERSION = 'install the same version of rankzero on all nodes'
+
+/** The peer runs a release with another protocol version. */
+export class MixedReleases extends RankzeroError {
+  constructor(version: number) {
+    super('PROTOCOL', `the peer uses protocol ${version}, but this process uses ${PROTOCOL_VERSION}`,
+      SAME_VERSION, { detail: { version } })
+  }
+
+  /** For the job's stderr. */
+  get warning(): string {
+    return `this job mixes releases of rankzero (${this.message}). A node whose release differs from that `
+      + 'of the aggregator is refused, and keeps its data. Install the same release on all nodes, and then '
+      + 'run rankzero sync'
+  }
+}
 
 export const FRAME_TYPES = {
   HELLO: 1, WELCOME: 2, BATCH: 3, SKIP: 4, ACK: 5, BEAT: 6, END: 7, REFUSE: 8, REDIRECT: 9, FILE: 10,
@@ -76,11 +91,7 @@ export function decodeFrame(bytes: Uint8Array): Frame {
     throw damaged('a frame', 'CRC mismatch')
   }
   const version = bytes[0]!
-  if (version !== PROTOCOL_VERSION) {
-    throw new RankzeroError('PROTOCOL',
-      `the peer uses protocol ${version}, but this process uses ${PROTOCOL_VERSION}`,
-      SAME_VERSION, { detail: { version } })
-  }
+  if (version !== PROTOCOL_VERSION) throw new MixedReleases(version)
   const code = bytes[1]!
   const type = typeOf.get(code)
   const reserved = bytes[2]! + 256 * bytes[3]!

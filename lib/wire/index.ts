@@ -7,7 +7,8 @@
  * aggregator/core-admit.ts).
  */
 export {
-  decodeFrame, encodeFrame, FRAME_TYPES, PROTOCOL_VERSION, type Bodies, type Frame, type FrameType,
+  decodeFrame, encodeFrame, FRAME_TYPES, MixedReleases, PROTOCOL_VERSION, type Bodies, type Frame,
+  type FrameType,
 } from './frames.ts'
 export type { Ack, Decision, End, EndRequest, Hello, Layout, Refuse, Skip, Welcome } from './bodies.ts'
 export { decisionSchema, layoutsSchema, originSchema, schemas } from './bodies.ts'

@@ -1,8 +1,8 @@
 /**
  * The compact form of an observation, which omits the identity and the counter names. Pure.
  *
- * An agent uses it only after the aggregator has echoed the `revision` of a full observation. An aggregator
- * of an earlier release never does, and a lost heartbeat or reply only delays the switch.
+ * An agent uses it only after the aggregator has echoed the `revision` of a full observation, so a lost
+ * heartbeat or reply only delays the switch.
  */
 import type { Observation, ProbeIdentity } from '../record/diagnosis.ts'
 
@@ -17,8 +17,8 @@ export type CompactObservation = [
 ]
 
 export type FullObservation = Observation & {
-  /** Changes with the identity and the counter names. Agents of earlier releases omit it. */
-  revision?: number
+  /** Changes with the identity and the counter names. */
+  revision: number
 }
 
 export type WireObservation = FullObservation | CompactObservation

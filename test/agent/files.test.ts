@@ -43,7 +43,7 @@ function twoNodes(folder = 'runs') {
     })
   const sendFile = (body: Bodies['FILE']): void =>
     void files.take(body).then((got) => fileSender.onReply(got))
-  const uplink = { core: { live: true }, takesFiles: true, sendFile, beatNow() {} }
+  const uplink = { core: { live: true }, isRemote: true, sendFile, beatNow() {} }
   const report = new UploadReport(scratch('disk'), 'agent', true)
   const fileSender = new FileSender({ dir, storer, report, uplink: () => uplink, warn: expect.unreachable })
   const artifacts = new Artifacts({ dir, node: origin.node, notes: new Notes(), storer, fileSender })

@@ -41,7 +41,7 @@ function writeProbe(fields: Record<string, unknown> = {}) {
   const identify = (more: Record<string, unknown>): void => {
     const own = { pid: process.pid, procStart: procStart(process.pid), pidns: pidNamespace() }
     const identity = {
-      version: 1,
+      version: 2,
       instance,
       ...own,
       bootId: bootId(),
@@ -145,7 +145,7 @@ test('ignores other jobs, other nodes and leftovers, and survives damaged files'
   writeProbe({ node: 'elsewhere' })
   writeProbe({ ...DEAD, startedAt: 1 })
   writeProbe({ rank: -5 })
-  writeProbe({ version: 2 })
+  writeProbe({ version: 1 })
   writeFileSync(join(writeProbe().directory, 'identity.json'), '{')
   const good = writeProbe()
   expect(heartbeat().map(({ identity }) => identity.id)).toEqual([good.id])
@@ -157,16 +157,16 @@ test('sends the identity until it is confirmed, and again after a change, a reco
   const next = (): FullObservation => heartbeat()[0]!
   const isCompact = (): boolean => Array.isArray(next())
   const { revision } = next()
-  // The reply of an earlier release.
+  // The aggregator has not kept the identity.
   probes.replied([{ id, checked: 0 }])
   expect(isCompact()).toBe(false)
-  probes.replied([{ id, checked: 0, revision: revision! }])
+  probes.replied([{ id, checked: 0, revision }])
   expect(isCompact()).toBe(true)
 
   identify({ rank: 3, worldSize: 4 })
   const changed = next()
   expect(changed.identity.rank).toBe(3)
-  probes.replied([{ id, checked: 0, revision: revision! }])
+  probes.replied([{ id, checked: 0, revision }])
   expect(isCompact()).toBe(false)
   const confirmChange = (): void => probes.replied([{ id, checked: 0, revision: changed.revision! }])
   confirmChange()

@@ -18,7 +18,7 @@ it.each([
   ['a node that shares the run directory', () => sharedReplayPath(root, meeting)],
 ])('a replay on %s is progress only while it advances', (_, path) => {
   const options = { meeting, dir: root, lockDir: root, node: 'here', secretFile: null, notes: new Notes() }
-  const seeker = new Seeker(options)
+  const seeker = new Seeker({ ...options, warn: expect.unreachable })
   const lookAt = (now: number, done: number): [number, boolean] => {
     publishReplay(path(), { run: 'run', done, total: 1000 })
     seeker.look(now, false)

@@ -89,12 +89,7 @@ test('an aggregator that lacks the identity, or has another revision, gets it ag
   expect(restarted(encoder.encode(RUNNING))).toEqual({ id: 'p', checked: 0, revision: 1 })
 })
 
-test('an agent of an earlier release gets the replies that it knows', () => {
-  const observe = aggregator()
-  for (let i = 0; i < 2; i++) expect(observe(RUNNING)).toStrictEqual({ id: 'p', checked: 0 })
-})
-
-test('an aggregator of an earlier release gets only full observations', () => {
+test('observations are full until the aggregator confirms one', () => {
   const encoder = new ObservationEncoder()
   for (let i = 0; i < 3; i++) {
     expect(encoder.encode(RUNNING)).toMatchObject(RUNNING)

@@ -37,7 +37,8 @@ it.each([true, false])('answers the probes in a heartbeat only with diagnosis (%
   const { intake, fence, clock } = await liveRun(diagnosis)
   const identity = { id: 'p', host: 'h', pid: 1, rank: 0, worldSize: 1, role: 'default', startedAt: clock() }
   const answers: unknown[] = []
-  for (const more of [{}, { probes: [{ identity, alive: true, counters: {}, os: {}, records: [] }] }]) {
+  const probes = [{ identity, revision: 1, alive: true, counters: {}, os: {}, records: [] }]
+  for (const more of [{}, { probes }]) {
     const heartbeat: Bodies['BEAT'] = { sentAt: clock(), instances: [], ...more }
     intake.take(encodeFrame('BEAT', fence.term, heartbeat), clock(), (_, body) =>
       answers.push((body as Bodies['BEAT']).probes),

@@ -135,10 +135,6 @@ describe('the store', () => {
     const rules = [parseRule('net: last 1')]
     again.gc({ rules, graceMs: 0, who: 'me', lives: () => false, assets: new Set() })
     expect(copy()).toHaveLength(3)
-    // The gc of an earlier release knows nothing of these links.
-    symlinkSync(`../../${'0'.repeat(64)}`, join(blobs, '0'.repeat(64)))
-    again.gc({ rules, graceMs: 0, who: 'me', lives: () => false, assets: new Set() })
-    expect(copy()).toHaveLength(3)
   })
 
   it('works where no link can be made, and doctor says what that means', () => {

@@ -44,7 +44,7 @@ function otherNode({ node, recovers, rejects }: Setup, isPast: IsPast, report: U
   }
   const sendFile = (body: object) =>
     queueMicrotask(() => sender.onReply({ ...body, isStored: true } as never))
-  const uplink = { core: { live: true }, takesFiles: true, sendFile, beatNow() {} }
+  const uplink = { core: { live: true }, isRemote: true, sendFile, beatNow() {} }
   const sender = new FileSender({ dir, storer, report, uplink: () => uplink, warn() {} })
   if (node)
     sender.add({} as never, { name: 'net', sha256: 'a'.repeat(64), size: 2, isList: node === 'files' })

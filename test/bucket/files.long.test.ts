@@ -218,7 +218,7 @@ it('serves the cached dashboard while the bucket is stalled', async (context) =>
     /http:\/\/[\w.]+:\d+/,
   )) as string[]
   const ask = async (path: string) => (await fetch(address + path)).json()
-  await expect.poll(() => ask('/api/runs')).toMatchObject({ runs: [{ status: 'finished' }] })
+  await expect.poll(() => ask('/api/run-changes')).toMatchObject({ runs: [{ status: 'finished' }] })
   await expect.poll(async () => JSON.stringify(await ask('/api/artifacts'))).toContain('model')
   const { listed } = (await ask('/api/artifacts?show=version&of=model:1')) as {
     listed: { rows: { path: string }[] }
@@ -231,12 +231,12 @@ it('serves the cached dashboard while the bucket is stalled', async (context) =>
   const chart = () => fetch(`${address}/api/series?metric=loss&run=${laptop.cached().at(-1)}`)
   const waiting = chart()
   await expect
-    .poll(() => ask('/api/runs'))
+    .poll(() => ask('/api/run-changes'))
     .toMatchObject({ runs: [{}], cached: { ageMs: expect.any(Number) } })
   expect((await fetch(`${address}/page.css`)).ok).toBe(true)
   release()
   await waiting
-  await expect.poll(() => ask('/api/runs')).not.toHaveProperty('cached')
+  await expect.poll(() => ask('/api/run-changes')).not.toHaveProperty('cached')
   expect(await (await chart()).text()).toContain('"length":5')
 })
 

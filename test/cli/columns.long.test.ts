@@ -87,8 +87,7 @@ describe('the stream of columns', () => {
   })
   test('has status and runs as JSON', () => {
     expect(read('--what', 'status').json).toMatchObject({ run: RUN, ranks: 2, metricCount: 2 })
-    const [run] = read('--what', 'runs', '--metric', 'lr').json as object[]
-    expect(run).toMatchObject({ run: RUN, metrics: [{ metric: 'lr' }] })
+    expect(read('--what', 'packed-runs').json).toMatchObject({ runs: [{ run: RUN }] })
   })
   test('has no end when something fails, and the exit status of export', () => {
     const [one, other] = [['columns', '--what', 'rows'], ['export']].map((words) =>

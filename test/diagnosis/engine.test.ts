@@ -135,7 +135,7 @@ describe('launches', () => {
     const { processes } = aggregator()
     processes.observe(observation({ rank: 0 }), T0)
     expect(stepOfUpdate(processes.launches(T0)[0]!, 5)).toEqual({ step: 5, stepCounter: 'optimizer' })
-    processes.observe(observation({ rank: 1 }, { counters: { stepOffset: 100 } }), T0)
+    processes.observe(observation({ rank: 1 }, { counters: { chartOffset: 100 } }), T0)
     expect(stepOfUpdate(processes.launches(T0)[0]!, 5)).toEqual({ step: 105, stepCounter: 'logged' })
   })
 

@@ -16,7 +16,7 @@ const TP: Mesh = [
 describe('the origin of a NaN', () => {
   /** Averaging has damaged the parameters of every rank at step 35. */
   const after = (sources: number[]) => (rank: number) => ({
-    counters: { steps: 36, finiteStep: sources.includes(rank) ? 34 : 35, stepOffset: 1000 },
+    counters: { steps: 36, finiteStep: sources.includes(rank) ? 34 : 35, chartOffset: 1000 },
     records: [{ type: 'nonfinite', step: 35, localStep: sources.includes(rank) ? 35 : null }],
   })
   const all = [...Array(WORLD).keys()]
@@ -54,7 +54,7 @@ describe('a logged NaN', () => {
     const base = { role: 'default', metric: 'loss', kind: 'NaN', step: 7, ranks: [2], worldSize: 4 } as const
     job.logged = values.map((value) => ({ ...base, ranks: [2], finiteRanks: 3, awaitedRanks: 0, ...value }))
     expect(job.tick()).toEqual([])
-    return job.tick(() => ({ counters: { steps } }), { ms: LOGGED_WAIT_MS })
+    return job.tick(() => ({ counters: { steps, watched: 1 } }), { ms: LOGGED_WAIT_MS })
   }
 
   test('names the rank of the earliest value', () => {

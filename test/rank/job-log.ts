@@ -61,6 +61,9 @@ export class JobLog {
       named: namedOf(code),
       labels: '-.-.-',
       config: configDigest(config),
+      resumes: '',
+      step: '',
+      root: '',
       ...fields,
     }
     this.events.push({ ...claim, exited: this.#exited })

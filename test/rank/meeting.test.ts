@@ -157,14 +157,8 @@ describe('the mark of an owner', () => {
     expect(parseOwner(env, facts(7, bash))).toBeNull()
   })
 
-  it('of an older version says less', () => {
-    const text = `50:0:2:0:${owner.meeting}`
-    expect(parseOwner({ RANKZERO_OWNER: text }, facts(50)))
-      .toEqual({ ...owner, instance: '', job: '', named: '', dir: '' })
-  })
-
   it('is void when it is damaged', () => {
-    for (const text of ['', '50', '50:0:0:0:x', '50:1:1:0:x', 'a:b:c:d:e', '50:0:2:0:']) {
+    for (const text of ['', '50', '50:0:0:0:x', '50:1:1:0:x', 'a:b:c:d:e', '50:0:2:0:', '50:0:2:0:x']) {
       expect(parseOwner({ RANKZERO_OWNER: text }, facts(50))).toBeNull()
     }
   })

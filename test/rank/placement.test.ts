@@ -104,7 +104,6 @@ const CASES: [what: string, Step[], runs: string, verdict: string][] = [
   ['a retry of the newest run', [X, FAILS, { role: 'e' }, from('a')], 'ABAB', 'retry'],
   ['… and of no other', [X, FAILS, Y, from('a')], 'ABCD', 'config'],
   ['a restart by Ray', [named('a', FAILS), named('b', { managed: true })], 'AA', 'restart'],
-  ['a claim of an earlier release', [{ ...FAILS, program: undefined }, from('a')], 'AB', 'config'],
   [
     'another command after a failure',
     [

@@ -68,7 +68,7 @@ it('lists a run on the dashboard, only with the token', async () => {
   const server = place.start(['ui', '--port', '0'])
   await succeeds(NODE_JOB, { T_STEPS: '5' })
   const link = new URL(await until('the link', WAIT_MS, () => /open (http\S+)\s/.exec(server.stderr())?.[1]))
-  const runs = new URL('/api/runs', link)
+  const runs = new URL('/api/run-changes', link)
   expect((await fetch(runs)).status).toBe(403)
   const headers = { cookie: `rankzero-${link.port}=${link.searchParams.get('token')}` }
   expect(await (await fetch(new URL('/', link), { headers })).text()).toContain('<script')

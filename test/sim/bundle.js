@@ -55,7 +55,7 @@ function shorter(file, text, isLarge) {
 /**
  * @typedef {{ file: string, find: string, replace: string }} Piece
  * @param {Piece & { also?: Piece } | null} mutation
- * @param {string} pace `small`, `large`, or `mixed`: large, except for the agents of every other node
+ * @param {string} pace `small` or `large`
  * @returns {Promise<string>} path of the bundle
  */
 export async function bundle(mutation = null, pace = 'small') {
@@ -72,8 +72,7 @@ export async function bundle(mutation = null, pace = 'small') {
       const name = source.startsWith('.') ? relative(ROOT, join(ROOT, from, '..', source)) : source
       // Loaded only for a run in a bucket, which test/bucket/ covers.
       if (name === 'lib/bucket/index.ts') return { id: name, external: true }
-      const isMixed = pace === 'mixed' && from.startsWith('lib/agent/') && name === 'lib/base/cadence.ts'
-      const seam = isMixed ? 'cadence.ts' : SEAMS[name]
+      const seam = SEAMS[name]
       return seam === undefined ? null : join(HERE, 'seams', seam)
     },
     load(id) {

@@ -77,8 +77,8 @@ describe('the whole road, simulated', () => {
     expect(said.exemptions.length).toBeLessThanOrEqual(10)
   })
 
-  test.each(['large', 'mixed'])('keeps its promises with the intervals of a %s job', async (pace) => {
-    const own = await bundled(null, pace)
+  test('keeps its promises with the intervals of a large job', async () => {
+    const own = await bundled(null, 'large')
     const said = simulate(own, '--seed', `${FIRST}`, '--seeds', `${SEEDS / 4}`)
     rmSync(dirname(own), { recursive: true })
     expect([said.violation, said.seeds], said.again).toEqual([null, SEEDS / 4])

@@ -113,7 +113,7 @@ test('a link says all that is seen', async () => {
         rank: step,
         step,
         map: fc.string(),
-        order: fc.constantFrom('rank', 'highest', 'host'),
+        order: fc.constantFrom('rank', 'highest'),
         smooth: fc.constantFrom(0, 0.6, 0.97),
         isLog: fc.boolean(),
         section: fc.constantFrom('workspace', 'runs', 'sweep'),
@@ -145,7 +145,7 @@ test('a link says all that is seen', async () => {
 describe('who may ask', () => {
   const good: Asked = {
     method: 'GET',
-    path: '/api/runs',
+    path: '/api/run-changes',
     host: 'localhost:1',
     site: '',
     mode: '',

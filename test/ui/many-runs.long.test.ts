@@ -98,6 +98,12 @@ test('the server filters, sorts, pages and searches names; the unpaged route has
   expect(page.runs[0]!.metrics.length).toBeLessThan(LAYERS)
   const found = await get<MetricNames>('metric-names?search=ER/1&limit=2')
   expect(found).toEqual({ names: ['layer/1', 'layer/10'], matching: 11 })
-  const { runs } = await get<RunsAnswer>('runs')
+  const runs: RunsAnswer['runs'] = []
+  for (let since = 0, isPart = true; isPart;) {
+    const changes = await get<RunsAnswer>(`run-changes?since=${since}`)
+    runs.push(...changes.runs)
+    since = changes.now
+    isPart = changes.isPart
+  }
   expect(runs.map(({ metrics }) => metrics.length)).toEqual(Array(page.total).fill(LAYERS + 2))
 })

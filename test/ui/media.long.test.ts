@@ -16,7 +16,7 @@ const tell = (text) => { told.append(Object.assign(document.createElement('li'),
 const attempt = (what) => { try { tell(what()) } catch (error) { tell(error.name) } }
 attempt(() => document.cookie)
 attempt(() => parent.document.title)
-fetch('/api/runs').then(() => tell('fetched'), (error) => tell(error.name))
+fetch('/api/run-changes').then(() => tell('fetched'), (error) => tell(error.name))
 </script>`
 
 const TRAINER = `

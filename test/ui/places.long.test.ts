@@ -97,11 +97,11 @@ test('nobody without the token learns anything, and nobody can write', async () 
     fetch(new URL(path, link.origin), options)
   const run = place.runs()[0]!
   const answers = await Promise.all([
-    at('/api/runs'),
+    at('/api/run-changes'),
     at(`/api/status?run=${run}`),
-    at('/api/runs', { headers: { cookie: 'rankzero-1=x' } }),
+    at('/api/run-changes', { headers: { cookie: 'rankzero-1=x' } }),
     at('/?token=wrong', { redirect: 'manual' }),
-    at('/api/runs', { method: 'POST' }),
+    at('/api/run-changes', { method: 'POST' }),
   ])
   expect(answers.map(({ status }) => status)).toEqual([403, 403, 403, 303, 405])
   expect(answers[3].headers.get('set-cookie')).toBeNull()
@@ -111,9 +111,9 @@ test('nobody without the token learns anything, and nobody can write', async () 
     .get('set-cookie')!
     .split(';')[0]!
   const known = (path: string, more = {}): Promise<Response> => at(path, { headers: { cookie, ...more } })
-  expect((await known('/api/runs')).status).toBe(200)
+  expect((await known('/api/run-changes')).status).toBe(200)
   expect(
-    (await known('/api/runs', { 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'cors' })).status,
+    (await known('/api/run-changes', { 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'cors' })).status,
   ).toBe(403)
   for (const odd of ['..', '../../etc', '', '%00'])
     expect((await known(`/api/status?run=${odd}`)).status).toBe(404)
@@ -123,7 +123,7 @@ test('without a token only known names of this host are answered', async () => {
   const { server, link } = await serve(place, '--no-token', '--allow-host', 'node17')
   const statusFor = (host: string): Promise<number> =>
     new Promise((done, fail) => {
-      request({ host: 'localhost', port: link.port, path: '/api/runs', headers: { host } }, (answer) => {
+      request({ host: 'localhost', port: link.port, path: '/api/run-changes', headers: { host } }, (answer) => {
         answer.resume()
         done(answer.statusCode!)
       })

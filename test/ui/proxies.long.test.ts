@@ -146,7 +146,7 @@ it('shows a live notebook frame, directly and through Jupyter, until the kernel 
 
   const { search, origin } = new URL(url)
   expect(await (await fetch(`${origin}/api/access${search}`)).json()).toEqual({ write: 'read-only' })
-  expect((await fetch(new URL(`api/runs${search}`, links.plain))).status).toBe(403)
+  expect((await fetch(new URL(`api/run-changes${search}`, links.plain))).status).toBe(403)
   const policy = (await fetch(links.plain.origin)).headers.get('content-security-policy')
   expect(policy).toContain("frame-ancestors 'self'")
   const servers = (): number[] => place.processes().filter((pid) => commandOf(pid).includes('--notebook'))

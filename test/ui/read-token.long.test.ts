@@ -17,7 +17,6 @@ let read: string
 
 /** For each route that changes anything, a request that does. They are sent in this order. */
 const changes = (): Record<string, object> => ({
-  '/api/set-layout': { pinned: ['loss'] },
   '/api/set-viewer': { pinned: ['loss'] },
   '/api/set-view': { name: 'shared', link: '#/runs' },
   '/api/edit': { run, name: 'changed' },
@@ -94,7 +93,7 @@ it('prints the write token only where it can write, and the read token for shari
 })
 
 it('refuses every change with a read token, and never reveals the write token', async () => {
-  expect(ROUTES).toEqual(expect.arrayContaining([...WRITING_PATHS, '/api/series', '/api/runs']))
+  expect(ROUTES).toEqual(expect.arrayContaining([...WRITING_PATHS, '/api/series', '/api/run-changes']))
   const before = snapshot()
   for (const { base } of servers) {
     for (const way of [...(await waysOf(base, read)), ...(await waysOf(base, LEGACY))]) {

@@ -27,7 +27,7 @@ it('has the goal and the best value after a rewind, also beyond the limit of sta
   const { server, link } = await serve(place, '--no-token')
   try {
     const lastMetric = async () => {
-      const answer = await fetch(new URL('api/runs', link))
+      const answer = await fetch(new URL('api/run-changes', link))
       return ((await answer.json()) as RunsAnswer).runs[0]?.metrics.at(-1)
     }
     await expect

@@ -22,7 +22,7 @@ async function start(args: string[], env = {}): Promise<{ link: URL; ssh: string
 it('serves the directory that is its argument, and names this host for SSH', async () => {
   const { link, ssh } = await start(['runs'])
   const answer = async () =>
-    (await (await fetch(new URL(`api/runs${link.search}`, link))).json()) as RunsAnswer
+    (await (await fetch(new URL(`api/run-changes${link.search}`, link))).json()) as RunsAnswer
   await expect.poll(answer).toMatchObject({ dir: place.dir, runs: [{ id: run }] })
   expect(ssh).toBe(`ssh -L ${link.port}:localhost:${link.port} ${hostname()}`)
 })

@@ -8,22 +8,19 @@ import { cookieFor, cookieTokens } from '../../lib/ui/server/cookies.ts'
 import { permissionOf, storedTokens, temporaryTokens } from '../../lib/ui/server/tokens.ts'
 import { scratch } from '../journal/helpers.ts'
 
-const LEGACY = 'o'.repeat(43)
-
-it('allows the most that a given token allows; that of an earlier release only reads', () => {
-  const tokens = { ...temporaryTokens(), legacy: LEGACY }
+it('allows the most that a given token allows', () => {
+  const tokens = temporaryTokens()
   const { read, write } = tokens
-  const given = [[], [''], [write.slice(1)], [read], [LEGACY], [write], [read, 'wrong', write]]
-  const allowed = ['none', 'none', 'none', 'read', 'read', 'write', 'write']
+  const given = [[], [''], [write.slice(1)], [read], [write], [read, 'wrong', write]]
+  const allowed = ['none', 'none', 'none', 'read', 'write', 'write']
   expect(given.map((some) => permissionOf(some, tokens))).toEqual(allowed)
   expect(permissionOf(['', 'null'], temporaryTokens())).toBe('none')
 })
 
 it('keeps tokens in private files, and replaces those that are exposed or damaged', () => {
   const stem = join(scratch('shm'), 'runs')
-  writeFileSync(`${stem}.token`, `${LEGACY}\n`, { mode: 0o600 })
   const first = storedTokens(stem)
-  expect([first.legacy, new Set(Object.values(first)).size]).toEqual([LEGACY, 3])
+  expect(first.read).not.toBe(first.write)
   expect(statSync(`${stem}.write.token`).mode & 0o777).toBe(0o600)
   expect(storedTokens(stem)).toEqual(first)
   chmodSync(`${stem}.write.token`, 0o640)

@@ -1,6 +1,5 @@
 import {
   chmodSync,
-  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -12,8 +11,6 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { LAYOUT_BYTES_MAX } from '../../lib/ui/limits.ts'
-import { permissionOf } from '../../lib/ui/server/tokens.ts'
 import { UserState } from '../../lib/ui/server/user-state.ts'
 
 let home: string
@@ -41,16 +38,6 @@ test('each runs directory keeps its two tokens, in private files outside it', ()
   expect(new Set([tokens.read, tokens.write, other.read, other.write]).size).toBe(4)
 })
 
-test('the token of an earlier release only reads, and an earlier release would accept no new one', () => {
-  const { read, write } = stateOf().tokens
-  const [path, old] = [fileOf('.read.token').replace('.read', ''), 'o'.repeat(43)]
-  expect(existsSync(path)).toBe(false)
-  writeFileSync(path, `${old}\n`, { mode: 0o600 })
-  const given = [[old], [read], [write], [read, write], [''], []]
-  const permissions = given.map((tokens) => permissionOf(tokens, stateOf().tokens))
-  expect(permissions).toEqual(['read', 'read', 'write', 'write', 'none', 'none'])
-})
-
 test.each([
   ['others can read', (path: string) => chmodSync(path, 0o644)],
   ['is empty', (path: string) => writeFileSync(path, '')],
@@ -76,13 +63,13 @@ test('a folder that others can write to is not used, and the reason is given', (
   expect(state.layout()).toBeNull()
 })
 
-test('two servers change single keys of one layout, and invalid changes leave it alone', () => {
-  const [one, other] = [stateOf(), stateOf()]
-  expect([one.changeLayout('{"pinned":["a"]}'), other.changeLayout('{"sidebar":false}')]).toEqual([
-    null,
-    null,
-  ])
-  for (const body of ['[]', 'null', '{']) expect(one.changeLayout(body)).toContain('not a JSON object')
-  expect(one.changeLayout(JSON.stringify({ big: 'x'.repeat(LAYOUT_BYTES_MAX) }))).toContain('exceeds')
-  expect(one.layout()).toEqual({ pinned: ['a'], sidebar: false })
+test.each([
+  ['{"pinned":["a"]}', { pinned: ['a'] }],
+  ['[]', {}],
+  ['{', {}],
+])('a layout that is stored for the directory as %s reads as %j', (text, layout) => {
+  const state = stateOf()
+  expect(state.layout()).toEqual({})
+  writeFileSync(`${state.stem}.json`, text, { mode: 0o600 })
+  expect(state.layout()).toEqual(layout)
 })

@@ -1,10 +1,11 @@
 /** Views and comparisons in a real browser: what each viewer keeps, shares and sees of a sweep. */
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Locator, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { runs } from '../../lib/read.ts'
 import { editsPath } from '../../lib/query/edits.ts'
+import { UserState } from '../../lib/ui/server/user-state.ts'
 import { envOf, PYTHON, script } from '../python/kit.ts'
 import { Place } from '../scenario/harness.ts'
 import { showAllProjects, SIZE, Viewer } from './browser.ts'
@@ -231,11 +232,13 @@ it("keeps a reader's views in the browser, and refuses invalid ones", async () =
 })
 
 it('starts each viewer from the layout that an earlier release stored', async () => {
-  await api('set-layout', { pinned: ['val/loss'], 'chart:val/loss': { isLog: true } })
+  const path = `${new UserState(place.dir, place.env['HOME']).stem}.json`
+  const layout = { pinned: ['val/loss'], 'chart:val/loss': { isLog: true } }
+  writeFileSync(path, JSON.stringify(layout), { mode: 0o600 })
   page = await profile()
   await expectState({ ...DEFAULT, pinned: ['val/loss'] })
   await viewer.chart('val/loss', page).locator('.badge', { hasText: 'log' }).waitFor()
-  await api('set-layout', { pinned: [], 'chart:val/loss': {} })
+  rmSync(path)
 })
 
 it('lists one project, and shows the part of long names that differs', async () => {

@@ -1,6 +1,5 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { viewOf } from '../../lib/ui/model/core-link.ts'
 import { byPrefix, DEFAULT_SELECTION, lineStyles, visibleOf } from '../../lib/ui/model/core-workspace.ts'
 import { RUNS_VISIBLE_MAX } from '../../lib/ui/limits.ts'
 import type { RunLine } from '../../lib/ui/types.ts'
@@ -69,14 +68,4 @@ test('sections follow the first part of a metric name', () => {
     ['val', ['val/loss', 'val/a/b']],
     ['', ['lr', '/odd']],
   ])
-})
-
-test('a link to the run list of an earlier version opens the run table', () => {
-  expect(viewOf('#/?q=lr%3D0.1&sort=name&chosen=a')).toMatchObject({
-    section: 'runs',
-    runFilter: 'lr=0.1',
-    filter: '',
-    sort: 'name',
-    chosen: ['a'],
-  })
 })

@@ -48,7 +48,7 @@ def sealed(b):
 
 def frame(b):
     version, kind, zero, term = struct.unpack_from("<BBHI", sealed(b))
-    assert (version, zero) == (1, 0)
+    assert (version, zero) == (2, 0)
     body = b[8:-4]
     if kind != 3:
         body, end = unpack(body, 0)

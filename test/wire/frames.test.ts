@@ -15,7 +15,7 @@ const EITHER = failing(/^(DAMAGED|PROTOCOL)$/)
 const INSTANCE = 'ab'.repeat(16)
 
 /** A whole frame around any payload. */
-function framed(type: number, payload: Uint8Array, version = 1, reserved = 0): Uint8Array {
+function framed(type: number, payload: Uint8Array, version = 2, reserved = 0): Uint8Array {
   const bytes = new Uint8Array(payload.length + 12)
   const view = new DataView(bytes.buffer)
   bytes.set([version, type, reserved, 0])
@@ -88,7 +88,7 @@ describe('what is no frame', () => {
 
   it('another version, an unknown type and used reserved bytes are PROTOCOL with a remedy', () => {
     const empty = pack({})
-    for (const bytes of [framed(5, empty, 2), framed(0, empty), framed(77, empty), framed(5, empty, 1, 1)]) {
+    for (const bytes of [framed(5, empty, 1), framed(0, empty), framed(77, empty), framed(5, empty, 1, 1)]) {
       expect(() => decodeFrame(bytes)).toThrow(PROTOCOL)
       expect(() => decodeFrame(bytes)).toThrow(expect.objectContaining({
         remedy: 'install the same version of rankzero on all nodes',

@@ -26,7 +26,7 @@ export const frameSamples: Sample[] = [
     type: 'HELLO', term: 0,
     body: {
       agent: '0badcafe', host: 'node-ü', pid: 99, run: 'r-20261123-1', meeting: 'a5'.repeat(16),
-      protocol: 1, sentAt: T,
+      protocol: 2, sentAt: T,
       instances: [{ origin, first: 5, next: 2 ** 53 - 1, logged: 70_000, ledger: 'led' }],
     },
   },
@@ -76,7 +76,7 @@ export const frameSamples: Sample[] = [
   {
     type: 'HELLO', term: 0,
     body: {
-      agent: '0badcafe', host: 'node-ü', pid: 99, run: null, meeting: 'a5'.repeat(16), protocol: 1, sentAt: T,
+      agent: '0badcafe', host: 'node-ü', pid: 99, run: null, meeting: 'a5'.repeat(16), protocol: 2, sentAt: T,
       offset: -12.5, instances: [],
     },
   },
@@ -84,7 +84,7 @@ export const frameSamples: Sample[] = [
   {
     type: 'HELLO', term: 0,
     body: {
-      agent: '0badcafe', host: 'node', pid: 99, run: null, meeting: 'a5'.repeat(16), protocol: 1, sentAt: T,
+      agent: '0badcafe', host: 'node', pid: 99, run: null, meeting: 'a5'.repeat(16), protocol: 2, sentAt: T,
       offset: -12.5, blur: 0.75, instances: [],
     },
   },

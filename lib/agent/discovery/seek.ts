@@ -32,6 +32,8 @@ export interface SeekOptions {
   /** Setting. */
   secretFile: string | null
   notes: Notes
+  /** For the stderr of this node. */
+  warn: (line: string) => void
 }
 
 /** What the signpost of one address said last. */
@@ -67,7 +69,9 @@ export class Seeker {
 
   constructor(options: SeekOptions) {
     this.#options = options
-    this.#signpost = new SignpostHolder(options.meeting, options.notes, () => wideOf(this.#local))
+    const { meeting, notes, warn } = options
+    const log = { say: (line: string) => notes.say(line), once: (line: string) => notes.once(line), warn }
+    this.#signpost = new SignpostHolder(meeting, log, () => wideOf(this.#local))
   }
 
   /** The meeting file of this node's head, as last read; the process behind it may be gone. */

@@ -5,22 +5,25 @@
 import { monotonicMs } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
 import { bindWide, type Router, type RunKeys } from '../../transport/index.ts'
-import { decodeFrame, encodeFrame } from '../../wire/index.ts'
+import { decodeFrame, encodeFrame, MixedReleases } from '../../wire/index.ts'
 import { Signpost, signpostPorts, type Answer, type Place } from './core-signpost.ts'
 import type { Notes } from '../notes.ts'
+
+/** `warn` reaches the job's stderr. */
+type Log = Pick<Notes, 'say' | 'once'> & { warn: (line: string) => void }
 
 export class SignpostHolder {
   /** Entries that the aggregator of this node has replayed so far; null if it is not replaying. */
   replayed: number | null = null
   readonly #meeting: string
-  readonly #notes: Pick<Notes, 'say' | 'once'>
+  readonly #notes: Log
   readonly #here: () => Place | null
   readonly #signpost: Signpost
   #router: Router | null = null
   #state: 'unbound' | 'binding' | 'bound' | 'closed' = 'unbound'
 
   /** `here`: where other nodes reach the head of this node, if it is here. */
-  constructor(meeting: string, notes: Pick<Notes, 'say' | 'once'>, here: () => Place | null) {
+  constructor(meeting: string, notes: Log, here: () => Place | null) {
     this.#meeting = meeting
     this.#notes = notes
     this.#here = here
@@ -79,6 +82,7 @@ export class SignpostHolder {
       if (type === 'HELLO') return this.#signpost.hello(body.meeting, this.#here(), monotonicMs())
       if (type === 'REDIRECT') return this.#signpost.announced(body, term, monotonicMs())
     } catch (error) {
+      if (error instanceof MixedReleases) this.#notes.warn(error.warning)
       this.#notes.once(`discovery endpoint dropped a frame: ${messageOf(error)}`)
     }
     return null

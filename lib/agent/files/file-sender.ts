@@ -7,7 +7,6 @@
 import { readFileSync } from 'node:fs'
 import { contentPath, isThere } from '../../artifact/index.ts'
 import type { Storer } from '../../artifact/storer.ts'
-import { writeVersionUpdates } from '../../artifact/remote/version-updates.ts'
 import { isBucketDir } from '../../base/bucket-dir.ts'
 import { monotonicMs } from '../../base/clock.ts'
 import { UPLOAD_STALL_MS } from '../../base/limits.ts'
@@ -23,7 +22,7 @@ import { UploadQueue } from './upload-queue.ts'
 
 interface Uplink {
   readonly core: { readonly live: boolean }
-  readonly takesFiles: boolean
+  readonly isRemote: boolean
   sendFile(body: Bodies['FILE']): void
   beatNow(now: number): void
 }
@@ -57,8 +56,6 @@ export class FileSender {
   #hasGivenUp = false
   #isBusy = false
   #hadWork = false
-  /** The digest of the last version updates; undefined until a rank here logs one. */
-  #versionsDigest: string | undefined
   progressAt = -Infinity
   /** The job is being stopped, although its ranks may still log. */
   isStopping = false
@@ -75,12 +72,11 @@ export class FileSender {
   }
 
   /** For each heartbeat. */
-  get heartbeatFields(): { uploading?: number; versions?: string; moved?: number; missingFrom?: number } {
+  get heartbeatFields(): { uploading?: number; moved?: number; missingFrom?: number } {
     return {
       ...(this.#progressCount > 0 && { moved: this.#progressCount }),
       ...(typeof this.#recovery === 'object' && { missingFrom: this.#recovery.from }),
       ...(this.#isBusy && { uploading: this.#progressCount }),
-      ...(this.#versionsDigest !== undefined && { versions: this.#versionsDigest }),
     }
   }
 
@@ -93,7 +89,7 @@ export class FileSender {
     const [uplink, recovery] = [this.#options.uplink(), this.#recovery]
     if (recovery === 'done' || !instances.some(({ accepted }) => accepted)) return
     if (recovery !== 'unasked' && recovery.term === term) return
-    this.#recovery = uplink.takesFiles && hasFiles === true ? { term, from: 0 } : 'done'
+    this.#recovery = uplink.isRemote && hasFiles === true ? { term, from: 0 } : 'done'
     if (this.#recovery === 'done') return
     this.progressAt = monotonicMs()
     uplink.beatNow(this.progressAt)
@@ -111,15 +107,10 @@ export class FileSender {
     this.#transfers.onReply(body, monotonicMs())
   }
 
-  onVersionUpdates({ run, stamp, text }: { run: string; stamp: string; text: string }): void {
-    this.#versionsDigest = stamp
-    writeVersionUpdates(this.#options.dir, run, text)
-  }
-
   /** Whether the end of this worker is to wait, because the run might end without its files. */
   isAwaited(feed: Feed, now: number): boolean {
     const isOwn = (one: Feed | null): boolean => one === feed || one === null
-    if (this.#options.uplink().takesFiles && this.#unrouted.some(([one]) => isOwn(one))) return true
+    if (this.#options.uplink().isRemote && this.#unrouted.some(([one]) => isOwn(one))) return true
     // The next attempt of a failed rank waits for this end.
     const since =
       feed.departure?.exit === 0 ? this.progressAt : feed.progressAt + FILE_RESEND_MS - UPLOAD_STALL_MS
@@ -132,7 +123,7 @@ export class FileSender {
     const { uplink, storer, report } = this.#options
     if (uplink().core.live) {
       for (const [feed, file] of this.#unrouted.splice(0))
-        if (uplink().takesFiles) this.#route(feed, file, now)
+        if (uplink().isRemote) this.#route(feed, file, now)
       this.#transfers.tick(now)
     }
     const isUrgent = this.isStopping || !isLogging
@@ -158,7 +149,7 @@ export class FileSender {
     if (count > 0 && !isLogging && !this.#isBusy) this.#giveUp()
     if (this.#isBusy) report.show(() => this.#pendingNames() + retryNote(idleMs, retries), stalled)
     else report.clear()
-    if (wasBusy !== this.#isBusy && uplink().takesFiles) uplink().beatNow(now)
+    if (wasBusy !== this.#isBusy && uplink().isRemote) uplink().beatNow(now)
   }
 
   close(): void {
@@ -189,7 +180,6 @@ export class FileSender {
     this.progressAt = now
     if (this.#hasBucket) this.#uploads.files.add(file)
     if (this.#hasBucket && !isList) return
-    if (this.#hasBucket) this.#versionsDigest ??= ''
     this.#sending.set(file, feed)
     const done = (error: string | null): void => {
       this.#sending.delete(file)

@@ -17,7 +17,8 @@ import { CALM_FLIGHT_BYTES, QUIET_INTERVAL_MS } from '../limits.ts'
 import type { Departure, InstanceId } from '../../record/index.ts'
 import { connectDealer, type Dealer } from '../../transport/index.ts'
 import {
-  decodeFrame, encodeFrame, PROTOCOL_VERSION, type Bodies, type EndRequest, type FrameType, type Welcome,
+  decodeFrame, encodeFrame, MixedReleases, PROTOCOL_VERSION, type Bodies, type EndRequest, type FrameType,
+  type Welcome,
 } from '../../wire/index.ts'
 import { ClockOffset, Trips, type Offset } from './core-clock.ts'
 import type { OpenRanks } from '../core-exit.ts'
@@ -40,10 +41,12 @@ export interface UplinkOptions {
   seeker: Seeker
   feeds: ReadonlyMap<InstanceId, Feed>
   notes: Notes
+  /** For the stderr of this node. */
+  warn: (line: string) => void
   probes: Probes
   questions: Questions
   isStoring: (now: number) => boolean
-  fileSender: Pick<FileSender, 'heartbeatFields' | 'onReply' | 'onVersionUpdates' | 'onMissingFiles'>
+  fileSender: Pick<FileSender, 'heartbeatFields' | 'onReply' | 'onMissingFiles'>
   welcomed(body: Welcome): void
   /** The END is durable at the head. */
   done(feed: Feed): void
@@ -73,8 +76,8 @@ export class Uplink {
   openRanks: OpenRanks | null = null
   /** Whether the aggregator that welcomed us last is on this node. */
   isLocal = false
-  /** It is on another node, and can get this node's files. */
-  takesFiles = false
+  /** Whether it is on another node. Before the first welcome, both are false. */
+  isRemote = false
 
   constructor(options: UplinkOptions) {
     this.#options = options
@@ -264,8 +267,6 @@ export class Uplink {
         if ('now' in body && body.answers !== undefined) this.#options.questions.onAnswers(body.answers)
         if ('now' in body && body.stops !== undefined) this.#markStops(body.stops)
         this.#do({ type: 'beat', term })
-        if ('now' in body && body.versions !== undefined)
-          this.#options.fileSender.onVersionUpdates(body.versions)
       } else if (type === 'REFUSE') this.#do({ type: 'refuse', body })
       else if (type === 'REDIRECT') {
         this.#options.seeker.redirected(body)
@@ -273,7 +274,11 @@ export class Uplink {
       } else throw new Error(`unexpected frame type ${type} for an agent`)
       this.#options.freed()
     } catch (error) {
-      this.#options.notes.once(`dropped a frame from the aggregator: ${messageOf(error)}`)
+      if (error instanceof MixedReleases) {
+        // Its REFUSE is in its own protocol version.
+        this.#options.warn(error.warning)
+        this.#do({ type: 'refuse', body: error })
+      } else this.#options.notes.once(`dropped a frame from the aggregator: ${messageOf(error)}`)
     }
   }
 
@@ -285,7 +290,7 @@ export class Uplink {
     if (this.#target !== null) this.#options.seeker.won(this.#target)
     this.#served = true
     this.isLocal = this.#target?.secretFile === null
-    this.takesFiles = !this.isLocal && body.takesFiles === true
+    this.isRemote = !this.isLocal
     this.#do({ type: 'welcome', term, body, trip })
   }
 
@@ -367,10 +372,10 @@ export class Uplink {
     const { denied } = this.#options.seeker
     const offset = this.#offset?.offset
     const told = { ...offset === undefined ? {} : { offset }, ...denied > 0 ? { denied } : {} }
-    const agent = Object.keys(told).length > 0 || this.takesFiles ? { agent: this.#agent } : {}
+    const agent = Object.keys(told).length > 0 || this.isRemote ? { agent: this.#agent } : {}
     const sentAt = this.#beats.ask(wallMs(), monotonicMs())
     const more = { ...endAfter && { endAfter }, ...probes.length > 0 && { probes } }
-    if (this.takesFiles) Object.assign(more, this.#options.fileSender.heartbeatFields)
+    if (this.isRemote) Object.assign(more, this.#options.fileSender.heartbeatFields)
     if (this.#marked.length > 0) Object.assign(more, { marked: this.#marked })
     const questions = this.#options.questions.pending
     if (questions.length > 0) Object.assign(more, { questions, isStoring: this.#options.isStoring(now) })

@@ -1,9 +1,8 @@
 /** The aggregator's side of the files that other nodes log (agent/files/file-sender.ts). */
 import { dirname } from 'node:path'
 import { isThere } from '../../artifact/index.ts'
-import { writeVersionUpdates } from '../../artifact/remote/version-updates.ts'
 import type { StreamAsset } from '../../backend/port.ts'
-import { isBucketDir, isGuestDir } from '../../base/bucket-dir.ts'
+import { isBucketDir } from '../../base/bucket-dir.ts'
 import { monotonicMs, wallMs } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
 import { UPLOAD_STALL_MS } from '../../base/limits.ts'
@@ -11,7 +10,6 @@ import { hostName } from '../../base/platform.ts'
 import type { UploadReport } from '../../journal/uploads.ts'
 import { NotFetched } from '../../ledger/fetcher.ts'
 import { sourceOfRun } from '../../ledger/source.ts'
-import { sha256 } from '../../rank/sha256.ts'
 import { contentOfAsset } from '../../record/index.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import type { MissingFiles, PendingFile } from '../../wire/bodies.ts'
@@ -47,9 +45,6 @@ export class NodeFiles implements Part {
   readonly #receiver: FileReceiver
   /** The nodes whose ranks have ended, and that are still sending files. */
   readonly #busy = new Map<string, number>()
-  #status: Pick<RunStatus, 'run' | 'artifacts'> | null = null
-  #versionUpdates: { run: string; stamp: string; text: string } | undefined
-  #written = ''
   #isEnding = false
 
   constructor(run: Run, report: UploadReport | null) {
@@ -76,13 +71,13 @@ export class NodeFiles implements Part {
     return answer
   }
 
-  welcome({ instances }: Hello): Pick<Welcome, 'takesFiles' | 'hasFiles' | 'unstored'> {
+  welcome({ instances }: Hello): Pick<Welcome, 'hasFiles' | 'unstored'> {
     const { state } = this.#run
     const { runMetadata, artifacts } = state
     const known = instances.map(({ origin }) => origin.instance).filter((one) => state.acked(one) > 0)
     const unstored = known.length > 0 ? unstoredCalls(state, known) : []
     const hasFiles = runMetadata.assetCount + artifacts.complete.length > 0 || artifacts.waiting().length > 0
-    return { takesFiles: true, ...(hasFiles && { hasFiles }), ...(unstored.length > 0 && { unstored }) }
+    return { ...(hasFiles && { hasFiles }), ...(unstored.length > 0 && { unstored }) }
   }
 
   /** Returns its part of the answer. */
@@ -98,14 +93,6 @@ export class NodeFiles implements Part {
     const files = this.#missing.get(agent)?.slice(from, from + MISSING_FILES_AT_ONCE)
     if (files?.length === 0) this.#missing.set(agent, [])
     return files === undefined ? {} : { missing: { from, files } }
-  }
-
-  /** Undefined if the agent has the newest. */
-  versionUpdatesSince(stamp: string): { run: string; stamp: string; text: string } | undefined {
-    if (this.#status === null) return undefined
-    const text = this.#versionUpdates?.text ?? JSON.stringify(this.#status)
-    this.#versionUpdates ??= { run: this.#status.run, stamp: sha256(text), text }
-    return this.#versionUpdates.stamp === stamp ? undefined : this.#versionUpdates
   }
 
   /** Whether a tracker should wait for the content, which travels behind its record. */
@@ -126,19 +113,6 @@ export class NodeFiles implements Part {
     this.#count('', this.#run.uploaded())
     if (this.isBusy) this.#report?.show(() => '', monotonicMs() - this.#heardAt)
     else this.#report?.clear()
-  }
-
-  statusWritten({ run, artifacts }: RunStatus): void {
-    if (artifacts === undefined) return
-    this.#status = { run, artifacts }
-    this.#versionUpdates = undefined
-    const updates = isGuestDir(this.#dir) ? this.versionUpdatesSince(this.#written) : undefined
-    try {
-      if (updates !== undefined) writeVersionUpdates(dirname(this.#dir), run, updates.text)
-      this.#written = updates?.stamp ?? this.#written
-    } catch {
-      // The disk is full, which the ledger reports.
-    }
   }
 
   /** In a bucket, its backend reports the files that never arrive. */

@@ -22,9 +22,9 @@ export class Discovery implements Part {
     const [{ options, election, lifetime }, external] = [this.#run, this.#listener.wide()]
     if (this.#endpoint !== undefined || options.secretFile === null || external === null) return
     const here = { hosts: [...external.addresses], port: external.port }
-    this.#endpoint = new SignpostHolder(election.meeting, { say: lifetime.log, once: lifetime.log }, () =>
-      here.hosts.length > 0 ? here : null,
-    )
+    const warn = (line: string): void => void lifetime.emit('mixedReleases', line)
+    const log = { say: lifetime.log, once: lifetime.log, warn }
+    this.#endpoint = new SignpostHolder(election.meeting, log, () => (here.hosts.length > 0 ? here : null))
     try {
       this.#endpoint.bind(readKeys(options.secretFile))
     } catch (error) {

@@ -11,7 +11,7 @@ import type { SupervisorEvent } from '../../record/index.ts'
 import type { Endpoint } from '../../record/run-status.ts'
 import type { EventView } from '../../state/types.ts'
 import { bindWide, readKeys, type Router } from '../../transport/index.ts'
-import { decodeFrame, encodeFrame } from '../../wire/index.ts'
+import { decodeFrame, encodeFrame, MixedReleases } from '../../wire/index.ts'
 import { Offer } from './core-offer.ts'
 import type { Discovery } from '../discovery/discovery.ts'
 import { publish } from '../discovery/endpoint.ts'
@@ -143,8 +143,9 @@ export class PeerOffers implements Part {
           ...(offer.holder && !isRunning(...offer.holder) && { isOver: true }),
         })
       }
-    } catch {
+    } catch (error) {
       // It is refused like any other unknown peer.
+      if (error instanceof MixedReleases) this.#run.lifetime.emit('mixedReleases', error.warning)
     }
     const message = `this node does not belong to run ${run}`
     return encodeFrame('REFUSE', 0, { code: 'PROTOCOL', message, remedy: 'try the next port' })

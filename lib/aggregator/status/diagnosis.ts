@@ -25,7 +25,7 @@ import type { State } from '../../state/index.ts'
 import type { Details } from '../../state/model.ts'
 import { outcomeOf } from '../../state/outcome.ts'
 import { lastLoggedAt, loggedPacesOf } from '../../state/membership/runners.ts'
-import { ObservationDecoder, type FullObservation, type WireObservation } from '../../wire/observations.ts'
+import { ObservationDecoder, type WireObservation } from '../../wire/observations.ts'
 import type { Committer } from '../commit.ts'
 import { DIAGNOSIS_INTERVAL_MS, DIAGNOSIS_PART_MAX, REQUESTS_POLL_MS, STACKS_WAIT_MS } from '../limits.ts'
 import type { Part } from '../part.ts'
@@ -52,10 +52,6 @@ const noticeOf = (off: CheckOff): Notice => ({
 export const withoutDiagnosis = (onNan: OnNan): Part => ({
   notices: onNan === 'abort' ? [noticeOf({ check: NAN_ABORT, reason: '--no-diagnosis is set', at: 0 })] : [],
 })
-
-/** An agent of an earlier release sends no revision, and no compact observations either. */
-const decoderAfter = (full: FullObservation): ObservationDecoder | undefined =>
-  full.revision === undefined ? undefined : new ObservationDecoder(full.revision, full)
 
 export class Diagnosis implements Part {
   readonly #options: DiagnosisOptions
@@ -117,7 +113,7 @@ export class Diagnosis implements Part {
     const isCompact = Array.isArray(sent)
     const id = isCompact ? sent[0] : sent.identity.id
     const known = processes.get(id)
-    const decoder = isCompact ? known && this.#decoders.get(known) : decoderAfter(sent)
+    const decoder = isCompact ? known && this.#decoders.get(known) : new ObservationDecoder(sent.revision, sent)
     const observation = isCompact ? (decoder?.decode(sent) ?? null) : sent
     // Without a revision in the reply, the agent sends the identity and the records again.
     if (observation === null) return { id, checked: 0 }

@@ -66,14 +66,6 @@ export function unlinkBlob(store: string, digest: string): void {
   if (!hasLinkCycle(store)) rmSync(join(blobsOf(store), digest), { force: true })
 }
 
-/** An earlier release that shares the store removes contents and leaves their links. */
-export function unlinkDangling(store: string): void {
-  if (hasLinkCycle(store) || !existsSync(blobsOf(store))) return
-  for (const digest of readdirSync(blobsOf(store))) {
-    if (!existsSync(join(blobsOf(store), digest))) unlinkBlob(store, digest)
-  }
-}
-
 export interface Published {
   manifest: Descriptor
   /** `net:3`, `net:production`. */

@@ -15,7 +15,6 @@ import { GC_GRACE_MS } from '../limits.ts'
 import { noteUnneeded, setMetrics, tell } from '../changes.ts'
 import { judge, type Verdict } from './core-retention.ts'
 import { storeOf } from '../index.ts'
-import { unlinkDangling } from '../oci/layout.ts'
 import { Reach } from './reach.ts'
 import type { RegistryFile } from '../registry-file.ts'
 import { recover, sweep, type Contents, type SweepOptions } from './sweep.ts'
@@ -69,7 +68,6 @@ export function foresee(file: RegistryFile, options: GcOptions): GcReport {
 
 export function collect(file: RegistryFile, options: GcOptions): GcReport {
   file.write(() => recover(storeOf(file.parent), options.now - GC_GRACE_MS))
-  unlinkDangling(storeOf(file.parent))
   const reach = new Reach(file)
   // All manifests are read before others have to wait.
   file.read(() => reach.needed(versionsWhere(file, 'true'), options))

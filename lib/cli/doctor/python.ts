@@ -32,12 +32,8 @@ const CODE = [
   // A folder of runs, ./rankzero, can be imported too, but has no version.
   'try:', ' import rankzero', ' version = rankzero.__version__',
   ' print(rankzero.__file__)', ' print(version)',
-  // Older clients keep both modules at the top of the package.
-  ' try: from rankzero._base import format', ' except ImportError: from rankzero import format',
-  ' print(format.VERSION)',
-  ' try: from rankzero._journal import native',
-  ' except ImportError: from rankzero import compiled as native',
-  ' print(native.WHY_PURE)',
+  ' from rankzero._base import format', ' print(format.VERSION)',
+  ' from rankzero._journal import native', ' print(native.WHY_PURE)',
   'except Exception:', ' pass',
 ].join('\n')
 

@@ -13,7 +13,7 @@ import { COUNTS, countsFrom } from './counts.ts'
 import { endFrame, jsonFrame, tableFrame } from './frames.ts'
 import { noMatch } from './no-match.ts'
 import { withRunColumn } from '../../reader/core-run-column.ts'
-import { packedRunFrames, runFrames } from './run-frames.ts'
+import { packedRunFrames } from './run-frames.ts'
 import { queryOf, withQueryOptions, type QueryFlags } from '../options/run-query.ts'
 import { sourceOfRun } from '../../ledger/source.ts'
 import { findRun, listRuns, parentOf, type FoundRun } from '../../reader/find-run.ts'
@@ -50,8 +50,8 @@ interface Flags extends Shared, QueryFlags {
 /** They fit into the pipe that frames.py makes: it reads them while the next ones are worked out. */
 const ROWS_AT_ONCE = 8192
 const KINDS = [
-  'rows', 'points', 'texts', ...COUNTS, 'runs', 'packed-runs', 'run-rows', 'status', 'use', 'version',
-  'assets', 'saved-files', 'labels', 'search', 'table', 'versions',
+  'rows', 'points', 'texts', ...COUNTS, 'packed-runs', 'run-rows', 'status', 'use', 'version', 'assets',
+  'saved-files', 'labels', 'search', 'table', 'versions',
 ]
 
 /** What `rankzero.read` of Python starts: hidden, since its output is for programs (frames.ts). */
@@ -90,7 +90,6 @@ const readCommand = (): Command => withQueryOptions(command('columns'))
       throw new RankzeroError('USAGE', `--what is '${what}'`, `specify one of: ${KINDS.join(', ')}`)
     }
     const rank = rankOf(what, flags.rank)
-    if (what === 'runs') return write(await runFrames(dirOf(flags), queryOf(flags), metric))
     if (what === 'packed-runs') return write(await packedRunFrames(dirOf(flags), queryOf(flags)))
     if (what === 'labels') return write(jsonFrame(labelsIn(dirOf(flags))))
     if (what === 'search') {

@@ -1,10 +1,9 @@
 /** The list behind Python's `rankzero.runs()`, as frames. */
-import { oncePerLayout, unpack, type Layout } from '../../reader/catalog/core-packed.ts'
+import type { Layout } from '../../reader/catalog/core-packed.ts'
 import { queryEntries, type Narrowed, type RunQuery } from '../../reader/core-run-query.ts'
 import { noRuns } from '../../reader/find-run.ts'
 import { listEntries, type ListEntry } from '../../reader/run-entries.ts'
 import type { RunSummary } from '../../reader/run-summary.ts'
-import { globMatcher } from '../../record/glob.ts'
 import { jsonFrame, tableFrame } from './frames.ts'
 
 async function matching(dir: string, query: RunQuery): Promise<Narrowed<RunSummary>[]> {
@@ -12,14 +11,6 @@ async function matching(dir: string, query: RunQuery): Promise<Narrowed<RunSumma
   for await (const entry of listEntries(dir)) entries.push(entry)
   if (entries.length === 0) throw noRuns(dir)
   return queryEntries(entries, query).runs
-}
-
-/** One JSON array of summaries, which Python clients of earlier releases ask for. */
-export async function runFrames(dir: string, query: RunQuery, globs = ['*']): Promise<Uint8Array[]> {
-  const wanted = globMatcher(globs)
-  const select = oncePerLayout((layout) => layout.all().filter(([{ metric }]) => wanted(metric)))
-  const runs = await matching(dir, query)
-  return jsonFrame(runs.map(({ packed, ...run }) => ({ ...run, metrics: unpack(packed, select) })))
 }
 
 /**

@@ -92,8 +92,7 @@ export function originOf(
   return finding(ranks, `${where}, before averaging. On the other ranks it was still finite.`)
 }
 
-/** The probes of earlier releases have no `watched`. */
-const isWatched = ({ counters: { steps = 0, watched = 1 } }: ObservedProcess): boolean =>
+const isWatched = ({ counters: { steps = 0, watched } }: ObservedProcess): boolean =>
   steps > 0 && watched === 1
 
 /** An optimizer that holds copies of the parameters sees only averaged gradients. */

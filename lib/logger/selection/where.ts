@@ -81,9 +81,9 @@ export const isFirst = ({ meeting, job }: Where): boolean => meeting === job
 export function whereTo(me: Caller, owner: Owner | null, key: string | null = null): Where {
   const { facts, identity } = me
   const meeting = meetingOf(me, owner, key)
-  const job = owner !== null && meeting.from === 'owner' ? owner.job || owner.meeting : meeting.meeting
+  const job = owner !== null && meeting.from === 'owner' ? owner.job : meeting.meeting
   const where: Where = {
-    ...inJob(me, job, meeting.meeting), source: meeting.from, parent: owner?.instance || null,
+    ...inJob(me, job, meeting.meeting), source: meeting.from, parent: owner?.instance ?? null,
     // The threads of a process meet by it.
     alone: isAlone(meeting, identity) && isMainThread,
     ...meeting.from === 'alone' && { path: null },
@@ -98,13 +98,13 @@ export function whereTo(me: Caller, owner: Owner | null, key: string | null = nu
 
 /** A program that a logger's process started, and that names an experiment of its own. */
 export function programOf(me: Caller, owner: Owner): Where {
-  const job = owner.job || owner.meeting
+  const { job } = owner
   return placed(me, { ...inJob(me, job, programBase(job, me.named)), isSide: true })
 }
 
 /** A child or thread of a logger that runs a trial. */
 export function trialOf(me: Caller, owner: Owner): Where {
-  const job = owner.job || owner.meeting
+  const { job } = owner
   const home = trialBase(job, nameOf(me.facts))
   return { ...next.get(home) ?? inJob(me, job, home), config: me.config, isSide: true, isLocal: true }
 }
@@ -119,7 +119,7 @@ const nameOf = ({ bootId, pidns = 0, pid, procStart: start }: Facts): string =>
 
 /** A rank that a logger started is one of its present run. */
 function meetingOf({ env, facts, identity }: Caller, owner: Owner | null, key: string | null): Meeting {
-  const isOfOwner = owner !== null && owner.instance !== ''
+  const isOfOwner = owner !== null
     && (owner.worldSize === 1 || owner.worldSize === identity.worldSize || isSeparateFrom(owner, identity))
   if (isOfOwner) {
     return { meeting: owner.meeting === peerMeeting(owner.job) ? owner.job : owner.meeting, from: 'owner' }

@@ -12,7 +12,6 @@ standard library and opens no socket.
 """
 import os
 import sys
-from types import ModuleType
 from typing import TYPE_CHECKING, Any, Callable, List, Mapping, Optional, Union
 
 # `rankzero run` puts the client on the path of any interpreter, so pip's check does not cover this.
@@ -198,18 +197,6 @@ def artifacts(
     return Artifacts(dir, project_of(current.run()) if project is None else project)
 
 
-def _former_module(name: str) -> Any:
-    if name != "Artifacts":
-        raise AttributeError("module 'rankzero.artifacts' has no attribute '%s'" % name)
-    from ._reader.registry import Artifacts
-
-    return Artifacts
-
-
-# Keeps `from rankzero.artifacts import Artifacts` working. Importing a real submodule of that name would
-# replace the function above; one that is in sys.modules already does not.
-sys.modules[__name__ + ".artifacts"] = ModuleType(__name__ + ".artifacts")
-vars(sys.modules[__name__ + ".artifacts"])["__getattr__"] = _former_module
 # Pickled runs, in checkpoints for example, name `rankzero.start.in_child`. That name must never change.
 _start.in_child.__module__ = __name__ + ".start"
 sys.modules[__name__ + ".start"] = _start

@@ -323,15 +323,12 @@ export class Artifacts {
   /** Ranks that say the same files as the first of them, after it was committed. */
   private addsNothing(group: Group | undefined): void {
     if (group?.committed?.lists === undefined) return
-    const { at } = group.committed
     const pieces = [...group.pieces.values()]
     if (!this.isCovered(pieces, group.committed)) return
     // For a later attempt, the registry decides: the version may have been removed, or lost its aliases.
     const isLater = ({ member, said }: Piece): boolean =>
       said.serial !== undefined && attemptOf(member) !== group.attempt
     if (pieces.some(isLater)) return
-    // The clients of earlier releases wait for a version that was logged after their own start.
-    group.committed = { ...group.committed, at: greatest(pieces.map(({ time }) => time), at) }
     this.close(group, group.committed)
   }
 

@@ -68,7 +68,7 @@ export interface View {
   /** The hyperparameters in its parallel coordinates; empty: the most important. */
   axes: string[]
   /** Of its ranks, from top to bottom. */
-  order: 'rank' | 'highest' | 'host'
+  order: 'rank' | 'highest'
   /** What ranks are grouped by: `role`, `host` or `mesh:<dimension>`; '': not grouped. */
   rankGroup: string
   /** The hyperparameters that label runs and groups; empty: their names. */
@@ -91,7 +91,7 @@ export const USUAL: Readonly<View> = {
   target: '', goal: '', param: '', axes: [], project: '', baseline: '', atBest: '',
 }
 const TABS: readonly string[] = ['charts', 'ranks', 'media', 'console', 'system', 'artifacts', 'about']
-const ORDERS: readonly string[] = ['rank', 'highest', 'host']
+const ORDERS: readonly string[] = ['rank', 'highest']
 
 export function linkOf(view: View): string {
   const { tab, chosen, filter, sort, x, from, to, smooth, isLog, rank, step, map, order, page } = view
@@ -156,18 +156,16 @@ export function viewOf(link: string): View {
     return text === '' || !Number.isFinite(Number(text)) ? null : Number(text)
   }
   const [tab, order] = [more.get('tab') ?? '', more.get('order') ?? '']
-  // Earlier versions had the run table at `#/`, and their links still open it.
-  const isOldTable = /^\/?$/.test(path) && ['chosen', 'q', 'sort'].some((key) => more.has(key))
   const search = more.get('q') ?? more.get('metrics') ?? ''
   return {
-    section: isOldTable || path === '/runs' ? 'runs' : path === '/sweep' ? 'sweep' : 'workspace',
-    shown: more.getAll('show'), runFilter: isOldTable ? search : more.get('filter') ?? '',
+    section: path === '/runs' ? 'runs' : path === '/sweep' ? 'sweep' : 'workspace',
+    shown: more.getAll('show'), runFilter: more.get('filter') ?? '',
     groupBy: more.get('group') ?? '', showArchived: more.get('archived') === '1',
     target: more.get('target') ?? '', param: more.get('param') ?? '', axes: more.getAll('axis'),
     goal: (['min', 'max'] as const).find((goal) => goal === more.get('goal')) ?? '',
     runs: names.split('+').filter((name) => name !== '').map(plain),
     tab: TABS.includes(tab) ? tab as View['tab'] : USUAL.tab,
-    chosen: more.getAll('chosen'), filter: isOldTable ? '' : search,
+    chosen: more.getAll('chosen'), filter: search,
     sort: more.get('sort') ?? more.get('by') ?? USUAL.sort,
     project: more.get('project') ?? '', baseline: more.get('baseline') ?? '', atBest: more.get('best') ?? '',
     x: more.get('x') || USUAL.x, from: number('from'), to: number('to'),

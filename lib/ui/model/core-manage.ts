@@ -55,7 +55,6 @@ export type RemovalCheck = Removal | { refused: string }
 export const WRITING_PATHS: readonly string[] = [
   '/api/edit',
   '/api/remove',
-  '/api/set-layout',
   '/api/set-viewer',
   '/api/set-view',
 ]

@@ -24,9 +24,7 @@ export function Ranks({ run, status }: { run: string; status: FullStatus | null 
   if (status === null) return <p class="none">Loading…</p>
   const { order, rankGroup } = view.value
   const groupings = groupingsOf(status)
-  // Links of earlier versions have `order=host`.
-  const asked = order === 'host' ? 'host' : rankGroup
-  const groupBy = groupings.some(({ key }) => key === asked) ? asked : ''
+  const groupBy = groupings.some(({ key }) => key === rankGroup) ? rankGroup : ''
   const isHighestFirst = order === 'highest'
   const choose = (group: string, isHighest: boolean): void =>
     go({ rankGroup: group, order: isHighest ? 'highest' : 'rank' })

@@ -19,10 +19,10 @@ import { whyNot, writeAccess, type Permission, type Rules } from '../model/core-
 import type { Access, RunManager } from '../model/core-manage.ts'
 import { DEFAULT_FIELDS, FIELDS, newColumns } from '../model/core-series.ts'
 import { withSmooth } from '../model/core-smoothing.ts'
-import { LAYOUT_BYTES_MAX, UI_FETCH_MS } from '../limits.ts'
+import { UI_FETCH_MS } from '../limits.ts'
 import { listRoute } from './list-routes.ts'
 import { mediaRoute } from './media-route.ts'
-import { answerWrite, checkRemoval, readBody } from './manage.ts'
+import { answerWrite, checkRemoval } from './manage.ts'
 import { numberOf } from '../model/parameters.ts'
 import { refreshed } from './refreshed.ts'
 import { RunData } from './run-data.ts'
@@ -80,7 +80,6 @@ export class Answers {
   readonly #rules: Rules
   readonly #tokens: Tokens
   readonly #isEmbedded: boolean
-  readonly #user: UserState
   readonly #views: ViewStore
   readonly #id = randomUUID()
   readonly #manager: RunManager | null
@@ -92,7 +91,6 @@ export class Answers {
     this.#artifacts = new ArtifactData(source)
     this.#tokens = tokens
     this.#isEmbedded = isEmbedded
-    this.#user = user
     this.#views = new ViewStore(user, source.dir)
     this.#manager = manager
     const hosts = ['localhost', '127.0.0.1', '[::1]', host, ...allowed]
@@ -181,17 +179,6 @@ export class Answers {
     const { json, binary } = this.#senders(request, response)
     const write = writeAccess(permission, this.#rules)
     const manager = write === 'allowed' ? this.#manager : null
-    if (pathname === '/api/set-layout') {
-      const body = await readBody(request, LAYOUT_BYTES_MAX)
-      if (body === null) {
-        return this.#say(request, response, 413, `the layout exceeds ${LAYOUT_BYTES_MAX} bytes`)
-      }
-      const why = this.#user.changeLayout(body)
-      return why === null ? json({}) : this.#say(request, response, 400, why)
-    }
-    if (pathname === '/api/layout') {
-      return json({ layout: write === 'allowed' ? this.#user.layout() : null })
-    }
     // A link is made to be shared, so it never passes on the right to write.
     if (pathname === '/api/link') return json({ token: this.#rules.hasToken ? this.#tokens.read : '' })
     let answer = await this.#views.answer(url, request, write === 'allowed')

@@ -19,8 +19,6 @@ export async function listRoute(
   const isOn = (name: string): boolean => asked.get(name) === '1'
   const metrics = asked.getAll('metric')
   switch (path) {
-    case '/api/runs':
-      return { ...(await index.changes(whole('since', 0))), server }
     case '/api/run-changes': {
       const [check, columns] = [isOn('next') ? 'none' : 'due', isOn('columns') ? metrics : null] as const
       return { ...(await index.changes(whole('since', 0), check, columns, true)), server }

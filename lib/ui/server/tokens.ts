@@ -9,8 +9,6 @@ import type { Permission } from '../model/core-guard.ts'
 export interface Tokens {
   read: string
   write: string
-  /** The single token of earlier releases. It may have been shared as read-only, so it only reads. */
-  legacy: string | null
 }
 
 const TOKEN = /^[\w-]{43}$/
@@ -19,28 +17,22 @@ const GROUP_AND_OTHERS = 0o077
 const newToken = (): string => randomBytes(32).toString('base64url')
 
 /** Tokens that are valid for one start of one server. */
-export const temporaryTokens = (): Tokens => ({ read: newToken(), write: newToken(), legacy: null })
+export const temporaryTokens = (): Tokens => ({ read: newToken(), write: newToken() })
 
-/**
- * Reads the token files that start with `stem`, and creates the missing ones.
- *
- * The read token has a new file name because a server of an earlier release lets `<stem>.token` write.
- */
+/** Reads the token files that start with `stem`, and creates the missing ones. */
 export function storedTokens(stem: string): Tokens {
   return {
     read: readOrCreate(`${stem}.read.token`),
     write: readOrCreate(`${stem}.write.token`),
-    legacy: readToken(`${stem}.token`),
   }
 }
 
 /** The most that any of the `given` tokens allows. */
-export function permissionOf(given: readonly string[], { read, write, legacy }: Tokens): Permission {
+export function permissionOf(given: readonly string[], { read, write }: Tokens): Permission {
   const digests = given.map(digestOf)
-  const has = (token: string | null): boolean =>
-    token !== null && digests.some((digest) => timingSafeEqual(digest, digestOf(token)))
+  const has = (token: string): boolean => digests.some((digest) => timingSafeEqual(digest, digestOf(token)))
   if (has(write)) return 'write'
-  return has(read) || has(legacy) ? 'read' : 'none'
+  return has(read) ? 'read' : 'none'
 }
 
 const digestOf = (text: string): Buffer => createHash('sha256').update(text).digest()

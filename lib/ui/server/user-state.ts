@@ -9,14 +9,11 @@ import { basename, dirname, join, resolve } from 'node:path'
 import { errnoOf, messageOf } from '../../base/errors.ts'
 import { readOwn, whyNotOurs } from '../../base/files.ts'
 import { homeDirectory } from '../../base/home.ts'
-import { replaceFile } from '../../base/temporary.ts'
 import { LAYOUT_BYTES_MAX } from '../limits.ts'
 import { storedTokens, temporaryTokens, type Tokens } from './tokens.ts'
 
 /** The page's preferences by key. The server does not interpret them. */
 export type Layout = Record<string, unknown>
-
-const PRIVATE = { mode: 0o600 }
 
 export class UserState {
   readonly tokens: Tokens = temporaryTokens()
@@ -50,17 +47,6 @@ export class UserState {
     } catch (error) {
       return errnoOf(error) === 'ENOENT' ? {} : null
     }
-  }
-
-  /** Replaces the keys of the JSON object `body` and keeps the others. Returns why not, or null. */
-  changeLayout(body: string): string | null {
-    const change = parseLayout(body)
-    if (change === null) return 'the request body is not a JSON object'
-    if (this.#layoutPath === null) return `cannot store the layout: ${this.problem}`
-    const text = JSON.stringify({ ...this.layout(), ...change })
-    if (Buffer.byteLength(text) > LAYOUT_BYTES_MAX) return `the layout exceeds ${LAYOUT_BYTES_MAX} bytes`
-    replaceFile(this.#layoutPath, text, PRIVATE)
-    return null
   }
 }
 

@@ -12,7 +12,7 @@ The agent removes the directory after the process has ended. A directory that di
 launcher or a wrapper script, not to a rank.
 """
 
-VERSION = 1
+VERSION = 2
 SUFFIX = ".probe"
 IDENTITY_FILE = "identity.json"
 COUNTERS_FILE = "counters"

@@ -61,17 +61,17 @@ def at_startup() -> None:
 
 
 def join(origin: Mapping[str, Any], env: Mapping[str, str], script: Any) -> None:
-    """Called by `init()`, possibly by that of another version of rankzero: keep the signature.
+    """Called by `init()`.
 
     Args:
         origin: The origin of the run's journal.
         env: The environment, completed with the variables of the supervisor.
-        script: The `UpdateSteps` of the run. Earlier releases pass a function, which is ignored.
+        script: The `UpdateSteps` of the run.
     """
     global _script
     if _probe is not None and _probe.counters[format.LOGGING]:
         _leave_run(_probe)
-    _script = script if hasattr(script, "advance") else None
+    _script = script
     _begin(identity.from_origin(origin, env), env).counters[format.LOGGING] = 1
     when_imported("torch", watch)
 

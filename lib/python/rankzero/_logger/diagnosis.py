@@ -80,8 +80,7 @@ def shared_loop() -> Any:
 
 def _shared(module: str) -> Any:
     if STARTED_BY_SUPERVISOR in sys.modules:
-        with suppress_own(ImportError):  # An earlier release of the command has none.
-            return import_module(STARTED_BY_SUPERVISOR.replace(".boot", "." + module))
+        return import_module(STARTED_BY_SUPERVISOR.replace(".boot", "." + module))
     return import_module(".._diagnosis." + module, __package__)
 
 

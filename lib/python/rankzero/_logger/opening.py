@@ -176,18 +176,18 @@ def open_child(who: Who, owner: Owner, options: Mapping[str, Any], since: float)
     """
     env, _, identity, node, _, say = who
     cli = _find_cli(env, say)
-    directory = owner.dir or read_settings({}, env, lambda line: None).dir
+    directory = owner.dir
     if options.get("dir") and read_settings({"dir": options["dir"]}, {}, lambda line: None).dir != directory:
         say("init(dir=) is ignored, because this process logs to its parent's run in %s. "
             "Pass another name for a separate run." % directory)
-    job = owner.job or owner.meeting
+    job = owner.job
     origin = {
         **_origin(who, directory, cli), "meeting": owner.meeting, "run": None, "rank": owner.rank,
         "worldSize": owner.world_size, "localRank": owner.local_rank,
         # A pool has no fixed ranks to share, so the child of a pool process is one more member.
         **_membership(owner.role, owner.pool), **({} if owner.pool else {"shared": True}),
         **({"job": job} if job != owner.meeting else {}),
-        **({"parent": owner.instance} if owner.instance else {}),
+        "parent": owner.instance,
         **({"launch": env["RANKZERO_SUPERVISOR"]} if is_supervised(env) else {}),
     }
     journal = open_journal(JournalOptions(origin, env, OVERFLOW_CAP_BYTES, 1, CHILD_RING_BYTES, say))

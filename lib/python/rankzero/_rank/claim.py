@@ -38,11 +38,11 @@ class RunClaim(NamedTuple):
     named: str
     labels: str
     config: str
-    program: Mapping[str, Any] = {}
-    resumes: str = ""
+    program: Mapping[str, Any]
+    resumes: str
+    step: str
+    root: str
     managed: bool = False
-    step: str = ""
-    root: str = ""
     elastic: bool = False
     undeclared: bool = False
 

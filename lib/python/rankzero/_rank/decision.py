@@ -39,7 +39,7 @@ def needs_decision(
         return bool(step)
     claims = (event for event in events if "home" in event)
     earlier = takewhile(lambda claim: claim["claim"] != launch_id, claims)
-    return any(claim.get("step") not in (None, "", step) for claim in earlier)
+    return any(claim["step"] not in ("", step) for claim in earlier)
 
 
 def await_decision(env: Mapping[str, str], path: str, claim: Mapping[str, Any], launch_id: str) -> bool:

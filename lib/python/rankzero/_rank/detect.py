@@ -218,11 +218,11 @@ class Owner(NamedTuple):
     local_rank: int
     meeting: str
     """Of its present run."""
-    instance: str = ""
-    job: str = ""
-    named: str = ""
+    instance: str
+    job: str
+    named: str
     """See job.named_of."""
-    dir: str = ""
+    dir: str
     """Parent of the run directories; the last field, as it may have colons."""
     role: str = DEFAULT_ROLE
     pool: bool = False
@@ -245,7 +245,7 @@ def parse_owner(env: Env, facts: Facts) -> Optional[Owner]:
     """The owner of a logger above us, or in our own process; None when there is none."""
     parts = (env.get("RANKZERO_OWNER", "").split(":", 8) + [""] * 9)[:9]
     pid, rank, world, local = (whole_number(part) for part in parts[:4])
-    if rank is None or world is None or rank >= world or local is None or pid is None or parts[4] == "":
+    if rank is None or world is None or rank >= world or local is None or pid is None or parts[8] == "":
         return None
     near = pid == facts.pid or any(process.pid == pid for process in facts.ancestors)
     if not near:

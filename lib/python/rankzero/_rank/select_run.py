@@ -87,9 +87,9 @@ _ended: List[Tuple[str, Dict[str, Any]]] = []
 def where_to(me: Caller, owner: Optional[Owner], key: Optional[str] = None) -> Where:
     """`owner`: the logger above us, if we have a rank of our own. `key`: see `meeting_of_role`."""
     meeting = _meeting_of(me, owner, key)
-    job = owner.job or owner.meeting if owner is not None and meeting.source == "owner" else meeting.meeting
+    job = owner.job if owner is not None and meeting.source == "owner" else meeting.meeting
     where = _in_job(me, job, meeting.meeting)._replace(
-        parent=owner.instance or None if owner is not None else None,
+        parent=owner.instance if owner is not None else None,
         alone=is_alone(meeting, me.identity), source=meeting.source,
     )
     if where.launch is None:
@@ -105,13 +105,13 @@ def where_to(me: Caller, owner: Optional[Owner], key: Optional[str] = None) -> W
 
 def program_of(me: Caller, owner: Owner) -> Where:
     """A program that a logger's process started, and that names an experiment of its own."""
-    job = owner.job or owner.meeting
+    job = owner.job
     return _placed(me, _in_job(me, job, program_base(job, me.named))._replace(is_side=True))
 
 
 def trial_of(me: Caller, owner: Owner) -> Where:
     """A child or thread of a logger that runs a trial."""
-    job, facts = owner.job or owner.meeting, me.facts
+    job, facts = owner.job, me.facts
     home = trial_base(job, "%s %d %d %d" % (facts.boot_id, facts.pidns, facts.pid, facts.proc_start))
     where = _next.get(home) or _in_job(me, job, home)
     return where._replace(config=me.config, is_side=True, is_local=True)
@@ -119,7 +119,7 @@ def trial_of(me: Caller, owner: Owner) -> Where:
 
 def guest_of(me: Caller, owner: Optional[Owner]) -> Where:
     """A process that adds to an existing run, outside the sequence of its job's runs."""
-    job = (owner.job or owner.meeting) if owner else meeting_id(me.env, me.facts, me.identity).meeting
+    job = owner.job if owner else meeting_id(me.env, me.facts, me.identity).meeting
     return _in_job(me, job, trial_base(job, os.urandom(8).hex()))._replace(is_side=True, is_local=True)
 
 
@@ -133,9 +133,8 @@ def without_labels(env: Mapping[str, str]) -> Dict[str, str]:
 def _meeting_of(me: Caller, owner: Optional[Owner], key: Optional[str]) -> Meeting:
     """A rank that a logger started (Lightning, torch.multiprocessing.spawn) is one of its present run."""
     env, facts, identity = me.env, me.facts, me.identity
-    if owner is not None and owner.instance:
-        if owner.world_size in (1, identity.world_size) or is_separate_from(owner, identity):
-            return Meeting(owner.job if owner.meeting == peer_meeting(owner.job) else owner.meeting, "owner")
+    if owner and (owner.world_size in (1, identity.world_size) or is_separate_from(owner, identity)):
+        return Meeting(owner.job if owner.meeting == peer_meeting(owner.job) else owner.meeting, "owner")
     meeting = meeting_id(env, facts, identify(env, facts) if identity.pool else identity)
     if identity.pool or identity.role != DEFAULT_ROLE:
         return meeting_of_role(meeting, facts, identity, key)

@@ -179,8 +179,6 @@ class SummaryStore:
     def _store(self, key: str, value: Any) -> None:
         self._outdated.discard(key)
         self.run.summary[key] = value
-        # Earlier versions stored it only here, and programs read it from `others`.
-        self.run.other(key, value)
 
     def _supersede(self, name: str) -> None:
         path = self.paths.get(name, (name,))
