@@ -67,6 +67,8 @@ interface Traits {
   ofAssets?: true
   /** It has a place for versions of artifacts. */
   ofVersions?: true
+  /** It gets the points that have no rows. */
+  ofPoints?: true
   /** It gets assets and versions, and no rows. */
   filesOnly?: true
   /** A script chooses its destination, so it gets nothing before `init()`. */
@@ -77,7 +79,10 @@ interface Traits {
 const TRAITS = {
   jsonl: {},
   tensorboard: { ofAssets: true },
-  comet: { keys: ['cometApiKey', 'cometHeaderValue'], ofVersions: true, ofAssets: true, ofChoices: true },
+  comet: {
+    keys: ['cometApiKey', 'cometHeaderValue'],
+    ofVersions: true, ofAssets: true, ofPoints: true, ofChoices: true,
+  },
   mlflow: { keys: ['mlflowToken', 'mlflowPassword', 'databricksToken'], ofVersions: true, ofAssets: true },
   wandb: { keys: ['wandbApiKey'], ofAssets: true, ofChoices: true },
   otlp: { keys: ['otlpHeaders', 'otlpMetricsHeaders', 'otlpLogsHeaders'] },
@@ -124,6 +129,8 @@ export const isOfEvents = (name: string): boolean => KINDS[name]?.ofEvents === t
 export const takesAssets = (name: string): boolean => KINDS[name]?.ofAssets === true
 
 export const takesVersions = (name: string): boolean => KINDS[name]?.ofVersions === true
+
+export const takesPoints = (name: string): boolean => KINDS[name]?.ofPoints === true
 
 export const takesChoices = (name: string): boolean => KINDS[name]?.ofChoices === true
 

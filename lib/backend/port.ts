@@ -7,7 +7,7 @@
  * cannot say for sure that nothing was stored says `unsure`. No idea of one tracker belongs here.
  */
 import type { CompleteVersion } from '../record/artifact.ts'
-import type { CometExtras, CometLabel, CometPoint } from '../record/comet-labels.ts'
+import type { RowlessPoint, RunExtras, ValueLabel } from '../record/value-labels.ts'
 import type { Confusion } from '../record/confusion.ts'
 import type { Histogram } from '../record/histogram.ts'
 import type { Asset, CountsOf, Origin } from '../record/index.ts'
@@ -37,10 +37,10 @@ export interface Backend {
   readonly versions?: Writer<StreamVersion>
   /** Absent: it has no place for histograms and confusion matrices. */
   readonly counts?: Writer<StreamCounts>
-  /** For the series that the Comet drop-in records without rows. */
+  /** For the series that its drop-in records without rows. It needs `ofPoints` in `TRAITS`. */
   readonly points?: Writer<StreamPoint>
-  /** Gets access to the rest that only Comet is sent. The view is null in a run without labels. */
-  useView?(view: () => CometExtras | null): void
+  /** Gets access to the rest of what its drop-in records for it, which is null in a run without labels. */
+  useExtras?(extras: () => RunExtras | null): void
   /**
    * Where its experiment keys are unique, beside the project: the key of a run is held there too, and it is
    * not called while another run may have it.
@@ -172,9 +172,9 @@ export interface StreamRow {
   /** Which row of its metric it is, from 1, and how long (ms) after the first; 0 where it amends. */
   nth: number
   sinceMs: number
-  /** As the Comet drop-in declared it, for a backend with `can.passes`. */
+  /** As a drop-in declared it, for a backend with `can.passes`. */
   epoch?: number | null
-  label?: CometLabel | undefined
+  label?: ValueLabel | undefined
   /** A later step of its metric has closed before. */
   isBehind: boolean
   /** Of each rank, for a backend that can use them (`can.ranks`); ascending. */
@@ -184,7 +184,7 @@ export interface StreamRow {
 /** `isShort`: only its lead was sent. */
 export type SentRow = { row: StreamRow; isShort: boolean } | { point: StreamPoint }
 
-export interface StreamPoint extends CometPoint, Pick<StreamRow, 'nth' | 'sinceMs'> {
+export interface StreamPoint extends RowlessPoint, Pick<StreamRow, 'nth' | 'sinceMs'> {
   /** Place in the stream of points, from 1; the same after any restart. */
   n: number
   /** By the head's clock, ms since the epoch. */
@@ -282,7 +282,7 @@ export interface StreamAsset extends Asset {
   host: string
   /** By the head's clock, ms since the epoch. */
   time: number
-  label?: CometLabel
+  label?: ValueLabel
   /** The stream has had it before, and then another content under its name. */
   isRestored?: true
 }
@@ -304,7 +304,7 @@ export type StreamCounts = Omit<CountsOf, 'type'> & {
   time: number
   /** Whose counts are in it. */
   ranks: readonly number[]
-  label?: CometLabel
+  label?: ValueLabel
 } & (({ type: 'histogram' } & Histogram) | ({ type: 'confusion' } & Confusion))
 
 export interface Capabilities {

@@ -71,7 +71,7 @@ export class Outboxes {
       (rows ?? entries ?? events ?? assets ?? versions) !== undefined)
     for (const backend of this.backends) {
       const { name, rows, entries, events, texts, systems, assets } = backend
-      backend.useView?.(() => this.options.state.comet ?? null)
+      backend.useExtras?.(() => this.options.state.comet)
       if (this.isOffline(backend)) continue
       const options = this.optionsOf(backend)
       if (texts !== undefined) {
@@ -265,10 +265,10 @@ export class Outboxes {
   /** Only runs that have counts, points, assets or versions pay for a sender of them. */
   private lookForRareStreams(): void {
     this.uploadBacklog()
-    const { runMetadata: { hasCounts, assetCount }, artifacts: { complete }, comet } = this.options.state
+    const { runMetadata: { hasCounts, assetCount }, artifacts: { complete }, rowlessPoints } = this.options.state
     for (const backend of this.backends) {
       if (hasCounts) this.addSender(backend, 'counts', backend.counts, readCounts)
-      if (comet?.pointCount) this.addSender(backend, 'points', backend.points, readCometPoints, pointFigures)
+      if (rowlessPoints > 0) this.addSender(backend, 'points', backend.points, readCometPoints, pointFigures)
       if (assetCount > 0) this.addSender(backend, 'assets', backend.assets, readAssets)
       if (complete.length === 0) continue
       this.addSender(backend, 'versions', backend.versions, (_, from) => readVersions(complete, from))

@@ -15,7 +15,7 @@ import {
 } from '../state/accounting/delivered.ts'
 import type { State } from '../state/index.ts'
 
-type Standings = Pick<State, 'standing' | 'comet'>
+type Standings = Pick<State, 'standing' | 'rowlessPoints'>
 type Reader<Item> = (ledger: Ledger, from: number) => Generator<Item | 'busy' | 'idle', never>
 
 /** What a backend has not taken, to the end of the ledger; others have their turn meanwhile. */
@@ -28,7 +28,7 @@ export async function* leftoversOf(
   }
   const side = <Item extends { n: number }>(what: SideStream, read: Reader<Item>): AsyncGenerator<Item> =>
     unsent(ledger, state.standing(sideStreamOf(name, what)), read)
-  if (points !== undefined && state.comet?.pointCount) {
+  if (points !== undefined && state.rowlessPoints > 0) {
     for await (const point of side('points', readCometPoints)) yield { point }
   }
   if (systems !== undefined) for await (const system of side('systems', readSystems)) yield { system }

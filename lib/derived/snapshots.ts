@@ -24,8 +24,7 @@ const CRC_BYTES = 4
 const NAME = /^state-(\d+)\.bin$/
 
 export interface SnapshotHeader {
-  /** Absent in snapshots that were tied to a hash of the sources. */
-  format?: number
+  format: number
   ledger: string
   /** Position of the last entry that was applied. */
   pos: number

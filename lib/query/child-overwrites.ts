@@ -16,7 +16,7 @@ interface Logged {
 }
 
 const isMerged = (member: Member): boolean =>
-  member.launch !== null && isAccepted(member) && member.isStandby !== true && !member.isInherited
+  member.launch !== null && isAccepted(member) && !member.isStandby && !member.isInherited
 
 /** A child opens its journal only when it first logs. */
 function sinceOf(member: Member): number {

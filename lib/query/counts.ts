@@ -7,7 +7,8 @@
  */
 import { entriesWith, payloadTopic } from '../derived/positions.ts'
 import type { Entry, Ledger } from '../ledger/index.ts'
-import { labelOf, type CometLabel } from '../record/comet-labels.ts'
+import { labelOf } from '../record/comet-labels.ts'
+import type { ValueLabel } from '../record/value-labels.ts'
 import { asConfusion, mergeConfusions, type Confusion } from '../record/confusion.ts'
 import { asHistogram, edgesOf, mergeHistograms, type Histogram } from '../record/histogram.ts'
 import { globMatcher } from '../record/glob.ts'
@@ -150,7 +151,7 @@ export class CountsReader {
   }
 
   /** The Comet drop-in's label, of the lowest rank. */
-  label(type: CountsType, name: string, step: number): { label?: CometLabel } {
+  label(type: CountsType, name: string, step: number): { label?: ValueLabel } {
     const [lowest] = this.state.comet ? this.latest(type, name, step) : []
     const { comet } = JSON.parse(lowest?.[1] ?? '{}') as { comet?: unknown }
     return comet === undefined ? {} : { label: labelOf(comet) }

@@ -29,7 +29,7 @@ function revisionOf(state: State): string {
 }
 
 export const needsCounting = (state: State): boolean =>
-  !['', state.overwrites?.revision].includes(revisionOf(state))
+  !['', state.overwrites.revision].includes(revisionOf(state))
 
 /** Passes the records of each wanted metric to `visit`, in as many ranges of steps as their size needs. */
 export function* readInWindows(

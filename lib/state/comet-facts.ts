@@ -1,11 +1,8 @@
-/** Creates the parts of a state that only runs of the Comet drop-in have, and feeds them. Pure. */
+/** Creates the part of a state that only runs of the Comet drop-in have, and feeds it. Pure. */
 import { fieldsOf, type Fields } from '../record/comet-labels.ts'
 import { CometView } from './metadata/comet-view.ts'
 import type { Metrics } from './metrics.ts'
 import type { Member } from './model.ts'
-import type { Timeline } from './rewinds/timeline.ts'
-import type { Merge } from './rows/merge.ts'
-import { epochOf, PassRows } from './rows/pass-rows.ts'
 
 /** Other roles do not count, since a monitor may log before the training starts. */
 const hasEarlierValues = ({ shapes }: Metrics, { launch, rank }: Member): boolean =>
@@ -23,17 +20,15 @@ export function sectionsOf({ comet }: Fields): ((path: string) => boolean) | nul
 
 /** A run whose values have reached Comet under their local names keeps those, so that no curve splits. */
 export function takeCometFacts(
-  state: { comet?: CometView | null; timeline: Timeline },
-  { merge, metrics }: { merge: Merge; metrics: Metrics },
+  state: { comet: CometView | null; ignoresLabels: boolean },
+  metrics: Metrics,
   member: Member,
   body: Fields,
   at: number,
 ): void {
-  if ('cometParams' in body && state.comet === undefined) {
-    state.comet = hasEarlierValues(metrics, member) ? null : new CometView()
+  if ('cometParams' in body && state.comet === null && !state.ignoresLabels) {
+    if (hasEarlierValues(metrics, member)) state.ignoresLabels = true
+    else state.comet = new CometView()
   }
   state.comet?.takeFacts(member, body, at)
-  if (epochOf(body) === undefined && !('cometLabel' in body) && !('keepsRepeats' in body)) return
-  merge.passes ??= new PassRows(state.timeline, metrics.merges)
-  if (state.comet) merge.passes.useLabels()
 }

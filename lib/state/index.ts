@@ -33,7 +33,7 @@ import { Metrics } from './metrics.ts'
 import { isOver, type Family, type Member } from './model.ts'
 import { applySkip, noteLast, noteStored } from './membership/last-record.ts'
 import { Params } from './metadata/params.ts'
-import { addWarnings, takeLayout, takePayloads, type PayloadTargets } from './take-payloads.ts'
+import { takeLayout, takePayloads, type PayloadTargets } from './take-payloads.ts'
 import { Present } from './membership/present.ts'
 import { PoolRanks } from './membership/roles.ts'
 import { Rates } from './rows/rates.ts'
@@ -45,7 +45,7 @@ import { RunMetadata } from './metadata/run-metadata.ts'
 import { SavedSteps } from './metadata/saved-steps.ts'
 import { sealsAll, sealsDue } from './rows/seal.ts'
 import { Summaries } from './rows/summaries.ts'
-import type { RowWarnings } from './rows/warnings.ts'
+import { RowWarnings } from './rows/warnings.ts'
 import { Systems } from './metadata/system-metrics.ts'
 import { Timeline, type Surroundings } from './rewinds/timeline.ts'
 import type {
@@ -85,18 +85,18 @@ export class State {
   damageCount = 0
   /** Null unless the run is a fork. */
   fork: Notes['fork'] | null = null
-  /** Absent until a process goes back without a rewind, as in earlier snapshots. */
-  declare overwrites?: Notes['overwrites']
-  /** Absent until there is one, as in earlier snapshots. */
-  declare rowWarnings?: RowWarnings
+  overwrites: Notes['overwrites'] = { revision: '' }
+  readonly rowWarnings = new RowWarnings()
   readonly runMetadata = new RunMetadata((instance) => this.roster.get(instance))
   readonly roster = new Members()
   readonly archives = new Archives(this.roster)
   readonly artifacts = new Artifacts(this.roster)
   readonly calls = newCallLogs()
   readonly savedSteps = new SavedSteps()
-  /** Absent until the Comet drop-in has joined. Null: the run began without labels, so it ignores them. */
-  declare comet?: CometView | null
+  /** Null unless the run has the labels of the Comet drop-in. */
+  comet: CometView | null = null
+  /** The run had values before a drop-in's first labels. */
+  ignoresLabels = false
   readonly options: StateOptions
   private readonly catalogue = new Metrics()
   readonly timeline = new Timeline()
@@ -169,7 +169,7 @@ export class State {
         if (this.endedAt !== null) this.runEnded(body, entry.at)
         return
       case 'overwrites': this.overwrites = body; return
-      case 'row-reports': return addWarnings(this, body)
+      case 'row-reports': return this.rowWarnings.add(body as Notes['row-reports'])
       case 'comet-writer': return this.comet?.chooseWriter(this.roster, body)
       case 'fork': this.fork = body; return
       case 'aside': this.aside.push(body); return
@@ -333,6 +333,11 @@ export class State {
 
   get hasNonfinite(): boolean {
     return this.wellbeing.hasNonfinite
+  }
+
+  /** How many points a drop-in has recorded for its tracker alone. */
+  get rowlessPoints(): number {
+    return this.comet?.pointCount ?? 0
   }
 
   loggedNonfinite(): LoggedNonfinite[] {
@@ -548,7 +553,7 @@ export class State {
 
   private amends(now: number): NoteDraft[] {
     // Only this note frees the values of later passes.
-    const isWanted = this.options.amends === true || this.merge.passes !== undefined
+    const isWanted = this.options.amends === true || this.merge.passes !== null
     if (!isWanted || this.merge.amended === 0) return []
     return [{ type: 'note', at: now, kind: 'amend', body: {} }]
   }

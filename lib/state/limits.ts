@@ -78,7 +78,7 @@ export const NONFINITE_METRICS_MAX = 32
 export const ARCHIVE_SIZES = { keptLaunches: 2, keptProcesses: 1024, least: 256 }
 /** Failures that stay listed of an archived launch. Causes come before their consequences. */
 export const ARCHIVED_FAILURES_MAX = 3
-/** Values that wait to reach Comet after another one of their step. Each takes about 1 KB. */
+/** Values that wait to reach a tracker after another one of their step. Each takes about 1 KB. */
 export const OPEN_REPEATS_MAX = 50_000
 /** Sets of metric names that a process can have matched, and again as many names of histograms and files. */
 export const CALL_KINDS_MAX = 1024

@@ -34,8 +34,8 @@ interface Scope {
   byName: Map<string, Metric>
   byNames: Map<string, Shape>
   reduces: Declared<Reduce>
-  /** By metric name. Absent until one is declared, as in the snapshots of earlier builds. */
-  defaults?: Map<string, DefaultReductions>
+  /** By metric name. */
+  defaults: Map<string, DefaultReductions>
   overs: OverDimensions
   bests: Declared<Best>
   stepMetrics: Declared<string>
@@ -174,12 +174,11 @@ export class Metrics {
   private declareDefault(member: Member, name: string, reduce: Reduce): void {
     const scope = this.scope(roleOf(member.unpack().origin))
     const metric = scope.byName.get(name)
-    const defaults = scope.defaults?.get(name) ?? []
+    const defaults = scope.defaults.get(name) ?? []
     // The run began without a default, as in earlier builds, so its curve continues with the mean.
     if (defaults.length === 0 && metric !== undefined && isMergedByOtherLaunch(metric, member.launch)) return
     const before = metric === undefined ? null : reductionOf(this.viewOf(metric), member)
     if (!addDefault(defaults, member, reduce)) return
-    scope.defaults ??= new Map()
     scope.defaults.set(name, defaults)
     if (metric === undefined) return
     metric.reduce = null
@@ -193,7 +192,7 @@ export class Metrics {
     const { reduces, overs, defaults } = this.scope(metric.role)
     const { name } = metric
     const defined = reduces.of(name)
-    return metric.reduce = defined === null ? defaultViewOf(defaults?.get(name)) : overs.viewOf(name, defined)
+    return metric.reduce = defined === null ? defaultViewOf(defaults.get(name)) : overs.viewOf(name, defined)
   }
 
   /** Which of its rows is the best; null: nobody asked. */
@@ -215,7 +214,7 @@ export class Metrics {
   private scope(role: string): Scope {
     const scope = this.scopes.get(role) ?? {
       byName: new Map(), byNames: new Map(), reduces: new Declared(), overs: new OverDimensions(),
-      bests: new Declared(), stepMetrics: new Declared(), axes: new Set(),
+      bests: new Declared(), stepMetrics: new Declared(), defaults: new Map(), axes: new Set(),
     }
     this.scopes.set(role, scope)
     return scope

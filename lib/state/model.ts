@@ -292,8 +292,8 @@ export class Member {
   readonly startedAt: number
   /** It logs for the rank of its parent, and has none of its own. */
   readonly isChild: boolean
-  /** See `Origin.standby`. Otherwise absent, as in earlier snapshots. */
-  declare isStandby?: true
+  /** See `Origin.standby`. */
+  isStandby = false
   /** A fork has copied its values from the parent run. */
   readonly isInherited: boolean
   /** See `Origin.derivedFrom`. It is in `Members.list`, but in no role and not among the recent ones. */

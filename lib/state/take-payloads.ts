@@ -1,5 +1,6 @@
 /** Passes each record of a batch that has no values to the part of the state that keeps it. Pure. */
 import { Kind } from '../record/index.ts'
+import { declarationOf } from '../record/pass-facts.ts'
 import { sectionsOf, takeCometFacts } from './comet-facts.ts'
 import { isOtherTraining } from './membership/restarts.ts'
 import { roleOf } from './membership/roles.ts'
@@ -16,8 +17,9 @@ import { jsonOf, sumOf } from './payload.ts'
 import type { Timeline } from './rewinds/timeline.ts'
 import type { Merge } from './rows/merge.ts'
 import type { Rates } from './rows/rates.ts'
-import { RowWarnings, takeStepFacts } from './rows/warnings.ts'
-import type { Batch, EventView, Notes } from './types.ts'
+import { PassRows } from './rows/pass-rows.ts'
+import { takeStepFacts, type RowWarnings } from './rows/warnings.ts'
+import type { Batch, EventView } from './types.ts'
 
 /** The fields of `State` that records without values change. */
 interface Kept {
@@ -28,8 +30,9 @@ interface Kept {
   readonly runMetadata: RunMetadata
   readonly rates: Rates
   readonly events: EventView[]
-  comet?: CometView | null
-  rowWarnings?: RowWarnings
+  readonly rowWarnings: RowWarnings
+  comet: CometView | null
+  ignoresLabels: boolean
 }
 
 export interface PayloadTargets {
@@ -63,9 +66,13 @@ export function takePayloads(
       // An agent's alert belongs to the lowest rank of its node.
       const { role, rank } = member.seat
       state.alerts.take(body, { role: role.name, rank, calledAt: time + member.clock.offset, at })
-      addWarnings(state, takeStepFacts(to.metrics, member, seq, body))
+      state.rowWarnings.add(takeStepFacts(to.metrics, member, seq, body))
       state.rates.takeFacts(member, seq, body)
-      takeCometFacts(state, to, member, body, at)
+      takeCometFacts(state, to.metrics, member, body, at)
+      if (declarationOf(body) !== null) {
+        to.merge.passes ??= new PassRows(state.timeline, to.metrics.merges)
+        to.merge.passes.usesLabels = state.comet !== null
+      }
     }
     if (kind === Kind.params) state.comet?.takeParams(member, body)
     if (kind === Kind.params) to.params.set(member, body.params, sectionsOf(body))
@@ -102,8 +109,4 @@ export function takeLayout(to: PayloadTargets, member: Member, seq: number, { id
     : to.metrics.shape(names.map(String), origin.worldSize, roleOf(origin))
   member.layouts.set(id, { shape, from: seq })
   if (!isSystem) to.state.rates.adopt(shape.metrics)
-}
-
-export function addWarnings(state: Kept, reports: Notes['row-reports']): void {
-  if (reports.length > 0) (state.rowWarnings ??= new RowWarnings()).add(reports)
 }

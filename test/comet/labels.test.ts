@@ -166,6 +166,6 @@ describe('the source for the Code tab', () => {
     const { cometCode } = redactDocument({ cometCode: { name: '/train.py', source } })
     desk.state.comet?.takeFacts(desk.state.roster.list[0]!, { cometCode }, desk.now)
     expect(cometCode.source).toBeNull()
-    expect(codeWarning(desk.state.comet ?? null)).toContain('the Code tab lacks /train.py')
+    expect(codeWarning(desk.state.comet)).toContain('the Code tab lacks /train.py')
   })
 })

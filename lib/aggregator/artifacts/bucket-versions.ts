@@ -58,7 +58,7 @@ export class BucketVersions {
       const id = `${body.name}:${body.version}`
       this.reservations.reserved(id, scores)
       committer.push({ type: 'note', kind: 'version', body, at: clock() })
-      if (!isOfThisJob || state.artifacts.lost?.includes(id)) this.reservations.changed('uploads')
+      if (!isOfThisJob || state.artifacts.lost.includes(id)) this.reservations.changed('uploads')
     })
   }
 
@@ -97,7 +97,7 @@ export class BucketVersions {
       isQueued: (digest) => artifacts.complete.some((one) => one.digest === digest),
       isStalled: (id) => this.#isStalled && !artifacts.isOfLiveProcess(id),
       onLost: (ids) => {
-        if (ids.join() !== (artifacts.lost ?? []).join())
+        if (ids.join() !== artifacts.lost.join())
           committer.push({ type: 'note', kind: 'lost-versions', body: { ids }, at: clock() })
       },
     }

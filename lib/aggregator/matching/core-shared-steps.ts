@@ -36,7 +36,7 @@ type NamesOf = (member: Member, layout: number) => readonly string[] | undefined
 
 /** Each process of a pool has a rank of its own, and a standby journal repeats its parent's calls. */
 export const mayShareRank = (member: Member): boolean =>
-  member.rank?.isPool === false && !member.isInherited && member.isStandby !== true
+  member.rank?.isPool === false && !member.isInherited && !member.isStandby
 
 const parentOf = (member: Member): string =>
   (member.isChild ? member.unpack().origin.parent : undefined) ?? member.instance

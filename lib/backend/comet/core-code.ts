@@ -1,9 +1,9 @@
 /** The script's source as the assets that fill Comet's Code tab. Pure. */
 import { sha256 } from '../../rank/sha256.ts'
-import type { CometExtras } from '../../record/comet-labels.ts'
+import type { RunExtras } from '../../record/value-labels.ts'
 import type { SentAsset } from './core-assets.ts'
 
-export const sourcesOf = (view: CometExtras | null): [path: string, source: string][] =>
+export const sourcesOf = (view: RunExtras | null): [path: string, source: string][] =>
   [...(view?.code ?? [])].flatMap(([path, source]) => (source === null ? [] : [[path, source]]))
 
 export const codeAsset = (path: string, source: string): SentAsset & { sha256: string } => ({
@@ -16,7 +16,7 @@ export const codeAsset = (path: string, source: string): SentAsset & { sha256: s
 })
 
 /** Empty if no file is omitted. */
-export function codeWarning(view: CometExtras | null): string {
+export function codeWarning(view: RunExtras | null): string {
   const omitted = [...(view?.code ?? [])].filter(([, source]) => source === null).map(([path]) => path)
   if (omitted.length === 0) return ''
   return (

@@ -6,7 +6,7 @@
  */
 import { COMET_EARLIER_RUNS_MAX, COMET_PARAMETERS_BATCH } from './limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
-import type { CometExtras } from '../../record/comet-labels.ts'
+import type { RunExtras } from '../../record/value-labels.ts'
 import { graphRequest } from './core-assets.ts'
 import { nameOf, textOf } from './core-names.ts'
 import { gitOf, systemOf } from './core-provenance.ts'
@@ -49,7 +49,7 @@ export function earlierOf(others: Readonly<Record<string, unknown>> | null, run:
 
 export function factsOf(
   picture: RunStatus, tags: readonly string[], earlier: readonly string[] = [],
-  view: CometExtras | null = null,
+  view: RunExtras | null = null,
 ): Facts {
   const facts: Facts = new Map()
   const set = (kind: typeof KINDS[number], name: string, value: unknown): void => {

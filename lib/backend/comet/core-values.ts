@@ -3,7 +3,8 @@
  *
  * In: one row, one text. Out: its values, each a point of a series.
  */
-import { inContext, labelledName, type CometLabel } from '../../record/comet-labels.ts'
+import { inContext, labelledName } from '../../record/comet-labels.ts'
+import type { ValueLabel } from '../../record/value-labels.ts'
 import type { StreamPoint, StreamRow, StreamSystem, StreamText } from '../port.ts'
 import { onIntegerSteps, pointsOf, type RankSeries } from '../core-series.ts'
 import { ownedLine } from '../core-text.ts'
@@ -54,7 +55,7 @@ export const pointValue = ({ name, value, label, time }: StreamPoint): MetricVal
 
 /** `own`: the step for a label that has none. */
 export const labelledFields = (
-  { step, epoch, context }: CometLabel, own: number | null,
+  { step, epoch, context }: ValueLabel, own: number | null,
 ): Pick<MetricValue, 'step' | 'epoch' | 'context'> => ({
   step: step === undefined ? own : step, epoch: epoch ?? null,
   context: context === undefined ? null : nameOf(context),

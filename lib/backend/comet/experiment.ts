@@ -5,7 +5,7 @@ import {
   COMET_TICK_MS,
 } from './limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
-import type { CometExtras } from '../../record/comet-labels.ts'
+import type { RunExtras } from '../../record/value-labels.ts'
 import { isOpen, Steps } from '../core-steps.ts'
 import type { Outcome } from '../port.ts'
 import { isThrottled, outcomeOf } from './core-answer.ts'
@@ -29,7 +29,7 @@ export interface ExperimentOptions {
   off: () => readonly string[]
   tags: readonly string[]
   /** Null in a run without labels. */
-  view: () => CometExtras | null
+  view: () => RunExtras | null
   /** Uploads a file, unless the server has it. */
   upload: (asset: SentAsset, signal: AbortSignal | null, text: string) => Promise<Outcome>
 }
@@ -168,7 +168,7 @@ export class Experiment {
     return picture === null ? new Map() : factsOf(picture, tags, this.earlier, this.view())
   }
 
-  view(): CometExtras | null {
+  view(): RunExtras | null {
     return this.options.view()
   }
 

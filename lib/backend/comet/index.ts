@@ -92,7 +92,7 @@ export function cometBackend(
     domain: domainOf(place['workspace']),
     owner: () => lazy?.experiment.workspace ?? owner(),
     announce: (_, quiet) => { quietMs = quiet },
-    useView: (given) => { view = given },
+    useExtras: (given) => { view = given },
     status(picture) {
       parts().experiment.status(picture)
       return true

@@ -1,4 +1,5 @@
 /** What each backend has rejected or was not sent, from the notes of all its streams. */
+import { takesPoints } from '../../backend/index.ts'
 import { OMISSION_NAMES_MAX } from '../../record/limits.ts'
 import type { Omission } from '../../record/omissions.ts'
 import { withoutSecrets } from '../../record/secrets.ts'
@@ -20,11 +21,11 @@ const UNITS: Readonly<Record<SideStream, string>> = {
   events: 'event',
 }
 
-/** Of the series that only Comet has. No rank's totals include them, since they have no rows. */
+/** Of the series without rows, which no rank's totals include. */
 export function pendingPoints(state: State, backend: string): number {
-  if (backend !== 'comet' || !state.comet?.pointCount) return 0
+  if (!takesPoints(backend) || state.rowlessPoints === 0) return 0
   const { delivered, thinned, rejected } = state.standing(sideStreamOf(backend, 'points'))
-  return state.comet.pointCount - delivered - thinned - rejected
+  return state.rowlessPoints - delivered - thinned - rejected
 }
 
 export function omissionsAt(standings: ReadonlyMap<string, Standing>, backend: string): Omission[] {

@@ -25,7 +25,7 @@ export function replacementsOf(state: State): Replacement[] {
   const { rewinds, deferred } = state.timeline
   const candidates = new Set(
     state.archives.summaries
-      .flatMap(({ freshLaunches = [] }) => freshLaunches)
+      .flatMap(({ freshLaunches }) => freshLaunches)
       .concat(freshLaunchesOf(state.roster.recent))
       .filter((launch) => launch.order > 0 && !rewinds.has(launch) && !deferred.has(launch)),
   )

@@ -184,12 +184,13 @@ function historyFields(
   const rewound = [...state.timeline.inForce.values()].flat()
     .reduce((sum, { resolved }) => sum + (resolved?.cut.points ?? 0), 0)
   const replacements = replacementsOf(state)
+  const rowWarnings = state.rowWarnings.list()
   return {
     ...gaps.length > 0 && { gaps }, ...rewound > 0 && { rewound },
     ...replacements.length > 0 && { replacements },
-    ...state.overwrites?.found && { overwritten: state.overwrites.found },
-    ...unmatchedCounts !== undefined && { unmatchedCounts },
-    ...state.rowWarnings && { rowWarnings: state.rowWarnings.list() },
+    ...state.overwrites.found && { overwritten: state.overwrites.found },
+    ...unmatchedCounts > 0 && { unmatchedCounts },
+    ...rowWarnings.length > 0 && { rowWarnings },
   }
 }
 

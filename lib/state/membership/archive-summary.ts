@@ -36,8 +36,8 @@ export interface ArchiveSummary {
   /** The first failures of each launch, and how many others there were. */
   failures: { origin: Origin; end: MemberEnd }[]
   otherFailures: number
-  /** See `freshLaunchesOf`. Absent if there are none, as in all runs of earlier clients. */
-  freshLaunches?: Launch[]
+  /** See `freshLaunchesOf`. */
+  freshLaunches: Launch[]
 }
 
 /** What the supervisors have reported, and the members that it may be about. */
@@ -61,7 +61,6 @@ export function summaryOf(
   const supervisors = members.filter((one) => one.unpack().origin.role === 'supervisor')
   const asker = workers.find((one) => asksForName(one.unpack().open))
   const { exits, ...failures } = failuresOf(new Set(own), context)
-  const freshLaunches = freshLaunchesOf(own)
   const summary = {
     workers: new Map(
       [...Map.groupBy(own, (one) => roleOf(one.unpack().origin))].map(([role, all]) => [role, all.length]),
@@ -74,7 +73,7 @@ export function summaryOf(
     opens: workers.filter((one) => one.unpack().open !== null).length,
     asked: asker === undefined ? null : { index: asker.index, open: asker.unpack().open! },
     ...failures,
-    ...(freshLaunches.length > 0 && { freshLaunches }),
+    freshLaunches: freshLaunchesOf(own),
   }
   return { summary, exits }
 }

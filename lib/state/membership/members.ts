@@ -82,7 +82,7 @@ export class Members {
     if (origin.role === 'supervisor' && this.isOriginal(origin)) this.namedRole ??= origin.jobRole ?? null
     const seat = origin.role === 'agent' ? this.node(origin) : rank
     const member = new Member(this.list.length, body, at, this.clock(body), rank, seat)
-    if (origin.standby === true) member.isStandby = true
+    member.isStandby = origin.standby === true
     member.clock.members.push(member)
     this.list.push(member)
     this.recent.push(member)

@@ -88,12 +88,9 @@ export class Artifacts {
   private readonly faults = new Map<string, string>()
   private readonly refusals = new Refusals()
   private readonly members: Members
-  /**
-   * By instance and `serial`: the record of a call until it has a complete version, and then that.
-   * Like the next, it is absent from the snapshots of earlier releases.
-   */
-  private outcomes?: Map<string, (Piece | { version: string } | null)[]>
-  lost?: string[]
+  /** By instance and `serial`: the record of a call until it has a complete version, and then that. */
+  private readonly outcomes = new Map<string, (Piece | { version: string } | null)[]>()
+  lost: string[] = []
 
   constructor(members: Members) {
     this.members = members
@@ -147,7 +144,7 @@ export class Artifacts {
     if (isAll) this.close(group, version)
     const { name, digest, aliases = [], step, at: time } = version
     const isSent = calls !== undefined && before?.digest === digest && before?.missing.length === 0
-      && aliases.every((one) => before.aliases?.includes(one)) && !this.lost?.includes(referenceTo(version))
+      && aliases.every((one) => before.aliases?.includes(one)) && !this.lost.includes(referenceTo(version))
     if (digest === undefined || isSent) return
     this.complete.push({ name, version: version.version, digest, aliases, step, time })
   }
@@ -180,7 +177,7 @@ export class Artifacts {
 
   /** A call until it has a complete version, and then that. Null if its record has not arrived. */
   callOf(instance: string, serial: number): Piece | { version: string } | null {
-    return this.outcomes?.get(instance)?.[serial] ?? null
+    return this.outcomes.get(instance)?.[serial] ?? null
   }
 
   /** The calls that have no complete version. */
@@ -222,7 +219,7 @@ export class Artifacts {
 
   /** Whether a process that has not ended has logged `name:3`. */
   isOfLiveProcess(id: string): boolean {
-    return [...this.outcomes ?? []].some(([instance, all]) => this.members.get(instance)?.hasEnded === false
+    return [...this.outcomes].some(([instance, all]) => this.members.get(instance)?.hasEnded === false
       && all.some((one) => one !== null && 'version' in one && one.version === id))
   }
 
@@ -250,7 +247,7 @@ export class Artifacts {
   }
 
   view(): ArtifactsStatus | null {
-    if (this.groups.size + this.used.size + (this.lost?.length ?? 0) === 0) return null
+    if (this.groups.size + this.used.size + this.lost.length === 0) return null
     const groups = [...this.groups.values()]
     const versions = groups.flatMap(({ committed }) => committed ?? [])
     const pending = [...this.active].flatMap((group) => this.pendingOf(group))
@@ -258,7 +255,7 @@ export class Artifacts {
     return {
       ...uris.length > 0 && { references: uris.map((uri) => this.listings.get(uri) ?? { uri }) },
       count: versions.length,
-      ...this.lost?.length ? { lost: this.lost.slice(-ARTIFACTS_SHOWN_MAX) } : {},
+      ...this.lost.length > 0 ? { lost: this.lost.slice(-ARTIFACTS_SHOWN_MAX) } : {},
       newest: versions.slice(-ARTIFACTS_SHOWN_MAX).map(shownOf),
       ...pending.length === 0 ? {} : { pending: pending.slice(0, ARTIFACTS_SHOWN_MAX) },
       ...this.used.size === 0 ? {} : { used: [...this.used].slice(0, ARTIFACTS_SHOWN_MAX) },
@@ -335,7 +332,7 @@ export class Artifacts {
   private setOutcome({ member, said }: Piece, outcome: Piece | { version: string }): void {
     const [{ instance }, { serial }] = [member, said]
     if (serial === undefined) return
-    const outcomes = this.outcomes ??= new Map<string, (Piece | { version: string } | null)[]>()
+    const { outcomes } = this
     const all = outcomes.get(instance) ?? []
     if (!Number.isSafeInteger(serial) || serial < 0 || serial > all.length + CALLS_MISSED_MAX) return
     while (all.length < serial) all.push(null)
@@ -346,7 +343,7 @@ export class Artifacts {
   }
 
   private isUnanswered(piece: Piece): boolean {
-    return this.outcomes?.get(piece.member.instance)?.[piece.said.serial ?? -1] === piece
+    return this.outcomes.get(piece.member.instance)?.[piece.said.serial ?? -1] === piece
   }
 
   private answer(pieces: readonly Piece[], version: CommittedVersion): void {

@@ -1,19 +1,12 @@
 /** The parameters, code and model graph of a run as `comet_ml` would have sent them. Pure. */
-import {
-  cometPointsOf,
-  fieldsOf,
-  inContext,
-  labelOf,
-  type CometExtras,
-  type CometParam,
-  type Fields,
-} from '../../record/comet-labels.ts'
+import { cometPointsOf, fieldsOf, inContext, labelOf, type Fields } from '../../record/comet-labels.ts'
+import type { LabelledParam, RunExtras } from '../../record/value-labels.ts'
 import type { Member } from '../model.ts'
 import type { Notes } from '../types.ts'
 import { CometWriters } from './comet-writers.ts'
 import { Params } from './params.ts'
 
-export class CometView implements CometExtras {
+export class CometView implements RunExtras {
   /** Values of the series that only Comet has. They stay in the ledger. */
   pointCount = 0
   hasNestedParams = false
@@ -69,7 +62,7 @@ export class CometView implements CometExtras {
     }
   }
 
-  params(): CometParam[] {
+  params(): LabelledParam[] {
     return [...this.automatic.view(), ...this.explicit.view()].map(({ key, value }) => {
       const [context, name] = JSON.parse(key) as [string | null, string]
       return { name, context, value }

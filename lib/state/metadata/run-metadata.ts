@@ -77,10 +77,9 @@ export class RunMetadata {
   private readonly tags = new Set<string>()
   private readonly unlogged = new Set<string>()
   private readonly assets = new Set<string>()
-  /** Absent unless the Comet drop-in has logged an asset. */
-  declare private restored?: RestoredAssets
+  private readonly restored = new RestoredAssets()
   /** Histograms and confusion matrices of unmatched calls. Absent until there is one. */
-  declare unmatchedCounts?: number
+  unmatchedCounts = 0
   /** By identity, each with the record that logged it last. */
   private readonly newest = new Map<string, Source & { asset: AssetStatus }>()
   private readonly counts = new Map<string, CountsOf>()
@@ -112,7 +111,7 @@ export class RunMetadata {
 
   /** Of all ranks, each once, and again where a file of the Comet drop-in has returned to it. */
   get assetCount(): number {
-    return this.assets.size + (this.restored?.count ?? 0)
+    return this.assets.size + this.restored.count
   }
 
   get hasCounts(): boolean {
@@ -163,14 +162,14 @@ export class RunMetadata {
   /** A large matrix has several records, and counts once. */
   private countUnmatched({ confusion }: Record<string, unknown>): void {
     const { part } = (confusion ?? {}) as Partial<Confusion>
-    if ((part?.[0] ?? 0) === 0) this.unmatchedCounts = (this.unmatchedCounts ?? 0) + 1
+    if ((part?.[0] ?? 0) === 0) this.unmatchedCounts++
   }
 
   private asset(member: Member, seq: number, body: Record<string, unknown>): void {
     const asset = assetOf(body)
     if (asset === null) return
     this.hasStepped ||= isOfStep(asset)
-    if ('comet' in body) (this.restored ??= new RestoredAssets()).take(asset, member.rank!.rank)
+    if ('comet' in body) this.restored.take(asset, member.rank!.rank)
     const identity = identityOf(asset)
     const known = this.newest.get(identity)
     if (known !== undefined && !isOlder(member, known.member)) Object.assign(known, { member, seq })

@@ -48,8 +48,8 @@ export class Merge {
   amended = 0
   amendedAt = Infinity
   onAmended: ((family: Family, step: number, member: Member) => void) | null = null
-  /** Absent unless the run uses the Comet or MLflow drop-in, as in earlier snapshots. */
-  declare passes?: PassRows
+  /** Null until a process declares its passes. */
+  passes: PassRows | null = null
   private readonly members: Members
   private readonly timeline: Timeline
   private readonly summaries: LateValues
@@ -190,7 +190,7 @@ export class Merge {
   /** When backends get a row: the first pass over its step, for each metric of the family. */
   firstPasses(family: Family, step: number, at: number): (PassRow | undefined)[] | undefined {
     const { passes } = this
-    if (passes === undefined) return undefined
+    if (passes === null) return undefined
     return family.metrics.map((metric) => {
       const { row, waiting } = passes.seal(metric, step, at)
       this.needsAmend(waiting, at)

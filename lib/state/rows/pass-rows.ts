@@ -1,14 +1,15 @@
 /**
  * One merged value for each pass over a step, with its epoch, for trackers that keep all of them. Pure.
  *
- * Only processes of the Comet and MLflow drop-ins take part, by declaring it in `facts` records. The first
- * pass over a step goes out with its row. Later ones become rows of the stream at `amend` notes.
+ * A process takes part by declaring it in a `facts` record, as drop-ins do. The first pass over a step goes
+ * out with its row. Later ones become rows of the stream at `amend` notes.
  * Passes are counted per metric here, because ranks need not log the same metrics. Each value also has the
  * label that its process has last declared for its metric, and labelled values of one step are all kept.
  */
 import { present, valueAt } from '../../base/assert.ts'
-import { fieldsOf, labelOf, type CometLabel } from '../../record/comet-labels.ts'
 import { Kind } from '../../record/index.ts'
+import { declarationOf, type PassDeclaration } from '../../record/pass-facts.ts'
+import type { ValueLabel } from '../../record/value-labels.ts'
 import { OPEN_REPEATS_MAX } from '../limits.ts'
 import { launchOf, rankOf, type Family, type Launch, type Member, type Metric, type Shape } from '../model.ts'
 import { jsonOf } from '../payload.ts'
@@ -22,23 +23,36 @@ import { select } from './surviving.ts'
 interface Position {
   step: number
   pass: number
-  /** How many values the process has logged at this step just before. Absent for none. */
-  repeat?: number | undefined
+  /** How many values the process has logged at this step just before. */
+  repeat: number
 }
 
-export interface PassValue extends Position {
+/** What a process has declared so far. */
+interface Declared {
+  epoch: number | null
+  keepsRepeats: boolean
+  /** By metric name. */
+  labels: Map<string, ValueLabel>
+}
+
+/** One record, shared by the rows of its metrics. `values` and `labels` are in the order of its shape. */
+interface Call {
   member: Member
   seq: number
+  shape: Shape
   epoch: number | null
-  label?: CometLabel | undefined
-  value: number
   weight: number
+  values: number[]
+  labels: (ValueLabel | undefined)[]
 }
+
+/** One rank's part of a closed row. */
+export type PassValue = Pick<Call, 'member' | 'weight'> & { value: number }
 
 export interface PassRow {
   epoch: number | null
   /** That of the lowest rank. */
-  label?: CometLabel | undefined
+  label?: ValueLabel | undefined
   /** In rank order. Null: those of the ordinary row. */
   values: PassValue[] | null
   /** Its place among all passes' rows of the metric, from 1. */
@@ -50,23 +64,14 @@ export interface PassRow {
 export type PassLabel = Pick<PassRow, 'epoch' | 'label' | 'at'>
 
 interface OpenPass extends Position {
-  values: Map<Member, PassValue>
+  calls: Map<Member, Call>
   /** The members of its points that came after the ordinary row had closed. */
   of: number[]
   hasWaited: boolean
 }
 
-/** A record of the first pass over an open step, with its values in the order of its shape. */
-interface FirstRecord extends Omit<PassValue, keyof Position | 'value'> {
-  values: number[]
-  /** In place of `label`, if its values have different ones. */
-  labels?: (CometLabel | undefined)[] | undefined
-  /** The previous one of that shape and step. */
-  next: FirstRecord | undefined
-}
-
 interface Series {
-  latest: Map<Member, PassValue>
+  latest: Map<Member, Position & { call: Call }>
   /** By step, then by `keyOf`. */
   open: Map<number, Map<number | string, OpenPass>>
   /** By pass. All launches share it, so that a retry sends nothing twice. */
@@ -86,22 +91,20 @@ export interface LaterPass {
 }
 
 export class PassRows {
-  private readonly epochs = new Map<Member, number | null>()
+  /** Whether declared labels count. */
+  usesLabels = false
+  private readonly declared = new Map<Member, Declared>()
   private readonly series = new Map<Metric, Series>()
   /** What became of the current batch's values for closed rows, by metric ID and seq. */
   private readonly late = new Map<string, OpenPass | 'equal'>()
   /**
-   * By shape and step. They join their series only when the row closes, because that takes about 1 KB per
-   * value, and a burst leaves many rows open. Absent from the snapshots of earlier releases.
+   * The calls of the first pass over an open step, by shape and step. They get an `OpenPass` only when the
+   * step closes, because that takes about 1 KB per value, and a burst leaves many steps open.
    */
-  private firsts?: Map<Shape, Map<number, FirstRecord>>
-  /** By metric name. Absent in a run without labels. */
-  declare private labels?: Map<Member, Map<string, CometLabel>>
-  declare private openRepeats?: number
-  /** Processes without labels whose values of one step are all kept. */
-  declare private repeating?: Set<Member>
-  /** By step: the lowest rank's last value that has amended a row since the last `amend` note. */
-  declare private amending?: Map<Metric, Map<number, PassValue>>
+  private readonly firsts = new Map<Shape, Map<number, Call[]>>()
+  private openRepeats = 0
+  /** By step: the lowest rank's last call that has amended a row since the last `amend` note. */
+  private readonly amending = new Map<Metric, Map<number, Call>>()
   private readonly timeline: Timeline
   private readonly rules: MergeRules
 
@@ -110,22 +113,15 @@ export class PassRows {
     this.rules = rules
   }
 
-  useLabels(): void {
-    this.labels ??= new Map()
-  }
-
   /** Takes the records from seq `from` on, after the timeline has taken them. */
   take(member: Member, batch: Batch, groups: readonly ShapedGroup[], from: number): void {
     this.late.clear()
     const records: { seq: number; take: () => unknown }[] = []
     for (const { kind, seq, body } of batch.payloads) {
-      const facts = kind === Kind.facts ? jsonOf(body) : {}
-      const epoch = epochOf(facts)
-      if (epoch !== undefined) records.push({ seq, take: () => this.epochs.set(member, epoch) })
-      if ('keepsRepeats' in facts) records.push({ seq, take: () => this.keepRepeats(member) })
-      if ('cometLabel' in facts) records.push({ seq, take: () => this.declare(member, facts['cometLabel']) })
+      const declaration = kind === Kind.facts ? declarationOf(jsonOf(body)) : null
+      if (declaration !== null) records.push({ seq, take: () => this.declare(member, declaration) })
     }
-    for (const one of records.length > 0 || this.epochs.has(member) ? groups : []) {
+    for (const one of records.length > 0 || this.declared.has(member) ? groups : []) {
       for (let i = 0; i < one[1].count; i++) {
         records.push({ seq: valueAt(one[1].seqs, i), take: () => this.logged(member, one, i) })
       }
@@ -152,10 +148,10 @@ export class PassRows {
     const series = this.series.get(metric)
     const [first, ...later] = [...(series?.open.get(step)?.values() ?? [])].sort(byPosition)
     if (series === undefined || first === undefined) return { waiting: 0 }
-    const values = countedOf(metric, first)
-    const isOwn = later.length > 0 && this.standsAlone(values)
+    const calls = countedOf(metric, first)
+    const row = this.close(metric, first, calls, at)
     return {
-      row: { ...this.close(series, first, values, at), values: isOwn ? values : null },
+      row: later.length > 0 && this.standsAlone(calls) ? row : { ...row, values: null },
       waiting: later.length,
     }
   }
@@ -164,12 +160,15 @@ export class PassRows {
   amend(at: number): { closed: LaterPass[]; waiting: number } {
     const closed: LaterPass[] = []
     let waiting = 0
-    for (const member of this.labels?.keys() ?? []) if (member.archive !== null) this.labels?.delete(member)
-    for (const member of this.repeating ?? []) if (member.archive !== null) this.repeating?.delete(member)
+    for (const [{ archive }, declared] of this.declared) {
+      if (archive === null) continue
+      declared.labels.clear()
+      declared.keepsRepeats = false
+    }
     for (const [metric, series] of this.series) {
       const metrics = [metric]
       for (const member of series.latest.keys()) if (member.archive !== null) series.latest.delete(member)
-      const live = [...series.latest.values()].filter(({ member }) => member.state === 'live')
+      const live = [...series.latest.values()].filter(({ call }) => call.member.state === 'live')
       const [slowest] = live.sort(byPosition)
       for (const open of laterOf(metric, series)) {
         if (!open.hasWaited && slowest !== undefined && byPosition(slowest, open) <= 0) {
@@ -178,9 +177,9 @@ export class PassRows {
           continue
         }
         const { step, of } = open
-        const values = countedOf(metric, open)
-        const row = this.close(series, open, values, at)
-        if (this.standsAlone(values)) closed.push({ metrics, step, of, passes: [row] })
+        const calls = countedOf(metric, open)
+        const row = this.close(metric, open, calls, at)
+        if (this.standsAlone(calls)) closed.push({ metrics, step, of, passes: [row] })
         else if (of.length > 0) closed.push({ metrics, step, of, labels: [row] })
       }
     }
@@ -192,19 +191,18 @@ export class PassRows {
     return metrics.map((metric) => {
       const series = this.series.get(metric)
       if (series === undefined) return undefined
+      const call = this.amending.get(metric)?.get(step)
+      const later = Math.max(at, series.last.at + 1)
+      if (call !== undefined) return { epoch: call.epoch, label: labelIn(call, metric), at: later }
       // A row that a rewind has only kept has no new call, so its label is not known.
-      const isLabelled = [...series.latest.values()].some(({ label }) => label !== undefined)
-      const { epoch, label } = this.amending?.get(metric)?.get(step) ?? {
-        epoch: null,
-        label: isLabelled ? { isLocal: true as const } : undefined,
-      }
-      return { epoch, label, at: Math.max(at, series.last.at + 1) }
+      const isLabelled = [...series.latest.values()].some((one) => labelIn(one.call, metric) !== undefined)
+      return { epoch: null, label: isLabelled ? { isLocal: true } : undefined, at: later }
     })
   }
 
   /** After an `amend` note. */
   forgetLabels(): void {
-    delete this.amending
+    this.amending.clear()
   }
 
   /** The late points that wait here. */
@@ -215,30 +213,25 @@ export class PassRows {
     }
   }
 
-  private keepRepeats(member: Member): void {
-    this.repeating = (this.repeating ?? new Set<Member>()).add(member)
-    if (!this.epochs.has(member)) this.epochs.set(member, null)
+  private noteAmending(metric: Metric, step: number, call: Call): void {
+    const steps = this.amending.get(metric) ?? new Map<number, Call>()
+    this.amending.set(metric, steps)
+    const known = steps.get(step) ?? call
+    if (rankOf(call.member).rank <= rankOf(known.member).rank) steps.set(step, call)
   }
 
-  private noteAmending(metric: Metric, logged: PassValue): void {
-    const steps = this.amending?.get(metric) ?? new Map<number, PassValue>()
-    this.amending = (this.amending ?? new Map<Metric, typeof steps>()).set(metric, steps)
-    const known = steps.get(logged.step) ?? logged
-    if (rankOf(logged.member).rank <= rankOf(known.member).rank) steps.set(logged.step, logged)
+  private declare(member: Member, { epoch, keepsRepeats, labelled }: PassDeclaration): void {
+    if (epoch === undefined && keepsRepeats === undefined && !this.usesLabels) return
+    const declared = this.declared.get(member) ?? { epoch: null, keepsRepeats: false, labels: new Map() }
+    this.declared.set(member, declared)
+    if (epoch !== undefined) declared.epoch = epoch
+    declared.keepsRepeats ||= keepsRepeats === true
+    if (labelled === undefined || !this.usesLabels) return
+    for (const name of labelled.metrics) declared.labels.set(name, labelled.label)
   }
 
-  private declare(member: Member, body: unknown): void {
-    if (this.labels === undefined) return
-    const { metrics } = fieldsOf(body)
-    const label = labelOf(body)
-    const own = this.labels.get(member) ?? new Map<string, CometLabel>()
-    for (const name of Array.isArray(metrics) ? metrics : []) own.set(String(name), label)
-    this.labels.set(member, own)
-    if (!this.epochs.has(member)) this.epochs.set(member, null)
-  }
-
-  private standsAlone(values: readonly PassValue[]): boolean {
-    return values.length > 0 && !values.some(({ member }) => this.hasRolledBack(member))
+  private standsAlone(calls: readonly Call[]): boolean {
+    return calls.length > 0 && !calls.some(({ member }) => this.hasRolledBack(member))
   }
 
   /** A rank may go back before another one declares the rollback, so their passes no longer match. */
@@ -247,99 +240,117 @@ export class PassRows {
   }
 
   private logged(member: Member, [shape, group]: ShapedGroup, i: number): void {
-    const epoch = this.epochs.get(member)
-    if (epoch === undefined) return
-    const [seq, step, weight] = [valueAt(group.seqs, i), valueAt(group.steps, i), group.weights?.[i] ?? NaN]
+    const declared = this.declared.get(member)
+    if (declared === undefined) return
+    const step = valueAt(group.steps, i)
+    const call: Call = {
+      member,
+      seq: valueAt(group.seqs, i),
+      shape,
+      epoch: declared.epoch,
+      weight: group.weights?.[i] ?? NaN,
+      values: shape.metrics.map((_, column) => valueAt(group.values, i + group.count * column)),
+      labels: shape.metrics.map(({ name }) => declared.labels.get(name)),
+    }
     const hasRolledBack = this.hasRolledBack(member)
-    const declared = this.labels?.get(member)
-    const firsts: [Series, PassValue][] = []
+    const firsts: Series[] = []
     for (const [metric, column] of shape.column) {
       const series = this.series.get(metric) ?? newSeries()
       this.series.set(metric, series)
-      const value = valueAt(group.values, i + group.count * column)
       const last = hasRolledBack || this.rules.applies(metric) ? undefined : series.latest.get(member)
-      const isBack = last !== undefined && (step < last.step || (step === last.step && epoch !== last.epoch))
+      const isBack =
+        last !== undefined && (step < last.step || (step === last.step && call.epoch !== last.call.epoch))
       const pass = (last?.pass ?? 0) + Number(isBack)
-      const label = declared?.get(metric.name)
-      const isKept = label !== undefined || this.repeating?.has(member) === true
+      const isKept = call.labels[column] !== undefined || declared.keepsRepeats
       const isRepeat = isKept && !isBack && last?.step === step
       // Over the limit, a value replaces the previous one.
-      const repeat = isRepeat ? (last.repeat ?? 0) + Number((this.openRepeats ?? 0) < OPEN_REPEATS_MAX) : 0
-      const logged = { member, seq, step, pass, repeat, epoch, label, value, weight }
-      series.latest.set(member, logged)
+      const repeat = isRepeat ? last.repeat + Number(this.openRepeats < OPEN_REPEATS_MAX) : 0
+      const position = { step, pass, repeat, call }
+      series.latest.set(member, position)
       const isLate = isSent(metric.family, step)
-      if (isLate) this.noteAmending(metric, logged)
+      if (isLate) this.noteAmending(metric, step, call)
       if (!isLate) {
-        if (pass === 0 && repeat === 0) firsts.push([series, logged])
-        else this.add(series, logged)
-      } else if (isUnsent(series, logged)) {
-        this.late.set(`${metric.id} ${seq}`, this.add(series, logged))
-      } else if (last?.step === step && Object.is(last.value, value) && Object.is(last.weight, weight)) {
-        this.late.set(`${metric.id} ${seq}`, 'equal')
+        if (pass === 0 && repeat === 0) firsts.push(series)
+        else this.add(series, position, call)
+      } else if (isUnsent(series, position, member)) {
+        this.late.set(`${metric.id} ${call.seq}`, this.add(series, position, call))
+      } else if (last?.step === step && areEqual(last.call, call, metric)) {
+        this.late.set(`${metric.id} ${call.seq}`, 'equal')
       }
     }
-    if (firsts.length < shape.column.size) return firsts.forEach(([series, one]) => this.add(series, one))
-    const steps = this.firsts?.get(shape) ?? new Map<number, FirstRecord>()
-    const values = firsts.map(([, { value }]) => value)
-    const label = firsts[0]?.[1].label
-    const isMixed = firsts.some(([, one]) => one.label !== label)
-    const labels = isMixed ? firsts.map(([, one]) => one.label) : undefined
-    steps.set(step, { member, seq, epoch, label, labels, weight, values, next: steps.get(step) })
-    this.firsts = (this.firsts ?? new Map<Shape, typeof steps>()).set(shape, steps)
+    if (firsts.length < shape.column.size) {
+      for (const series of firsts) this.add(series, firstPassOver(step), call)
+      return
+    }
+    const steps = this.firsts.get(shape) ?? new Map<number, Call[]>()
+    this.firsts.set(shape, steps)
+    // An array that begins empty would reserve room for 16 more.
+    if (steps.get(step)?.push(call) === undefined) steps.set(step, [call])
   }
 
   private expand(shape: Shape, step: number): void {
-    const steps = this.firsts?.get(shape)
-    for (let record = steps?.get(step); record !== undefined; record = record.next) {
-      const { member, seq, epoch, labels, weight, values } = record
-      let at = 0
-      for (const metric of shape.column.keys()) {
-        const series = present(this.series.get(metric), 'a logged metric has a series')
-        const label = labels === undefined ? record.label : labels[at]
-        this.add(series, { member, seq, step, pass: 0, epoch, label, value: valueAt(values, at++), weight })
-      }
+    const steps = this.firsts.get(shape)
+    for (const call of steps?.get(step) ?? []) {
+      for (const metric of shape.column.keys()) this.add(this.seriesOf(metric), firstPassOver(step), call)
     }
     steps?.delete(step)
   }
 
-  private add({ open }: Series, logged: PassValue): OpenPass {
-    const { member, step, pass, repeat } = logged
+  private seriesOf(metric: Metric): Series {
+    return present(this.series.get(metric), 'a logged metric has a series')
+  }
+
+  private add({ open }: Series, position: Position, call: Call): OpenPass {
+    const { step, pass, repeat } = position
     const passes = open.get(step) ?? new Map<number | string, OpenPass>()
-    let row = passes.get(keyOf(logged))
+    let row = passes.get(keyOf(position))
     if (row === undefined) {
-      row = { step, pass, repeat, values: new Map(), of: [], hasWaited: false }
-      open.set(step, passes.set(keyOf(logged), row))
-      if (repeat) this.openRepeats = (this.openRepeats ?? 0) + 1
+      row = { step, pass, repeat, calls: new Map(), of: [], hasWaited: false }
+      open.set(step, passes.set(keyOf(position), row))
+      if (repeat > 0) this.openRepeats++
     }
-    if (logged.seq > (row.values.get(member)?.seq ?? 0)) row.values.set(member, logged)
+    if (call.seq > (row.calls.get(call.member)?.seq ?? 0)) row.calls.set(call.member, call)
     return row
   }
 
-  private close(series: Series, row: OpenPass, values: PassValue[], at: number): PassRow {
+  private close(metric: Metric, row: OpenPass, calls: readonly Call[], at: number): PassRow {
+    const series = this.seriesOf(metric)
     const { open, sent, last } = series
     const { step, pass, repeat } = row
+    const [lowest] = calls
     open.get(step)?.delete(keyOf(row))
     if (open.get(step)?.size === 0) open.delete(step)
-    if (repeat) {
-      this.openRepeats = present(this.openRepeats, 'an open repeat is counted') - 1
-      series.lastRepeat = { step, pass, repeat, launch: values[0]?.member.launch ?? null }
+    if (repeat > 0) {
+      this.openRepeats--
+      series.lastRepeat = { step, pass, repeat, launch: lowest?.member.launch ?? null }
     } else {
       const steps = sent.get(pass) ?? new StepSet()
       steps.add(step)
       sent.set(pass, steps)
     }
-    last.at = Math.max(at, last.at + Number(pass !== last.pass || Boolean(repeat)))
+    last.at = Math.max(at, last.at + Number(pass !== last.pass || repeat > 0))
     last.pass = pass
-    const epoch = values.find((one) => one.epoch !== null)?.epoch ?? null
-    return { epoch, label: values[0]?.label, values, nth: ++last.nth, at: last.at }
+    return {
+      epoch: calls.find((one) => one.epoch !== null)?.epoch ?? null,
+      label: lowest && labelIn(lowest, metric),
+      values: calls.map((call) => ({ member: call.member, value: valueIn(call, metric), weight: call.weight })),
+      nth: ++last.nth,
+      at: last.at,
+    }
   }
 }
 
-/** Undefined: this `facts` record declares none. */
-export function epochOf({ cometEpoch }: Record<string, unknown>): number | null | undefined {
-  if (cometEpoch === undefined) return undefined
-  return Number.isSafeInteger(cometEpoch) ? Number(cometEpoch) : null
-}
+const columnOf = ({ shape }: Call, metric: Metric): number =>
+  present(shape.column.get(metric), 'a call is in the rows of its own metrics')
+
+const valueIn = (call: Call, metric: Metric): number => valueAt(call.values, columnOf(call, metric))
+
+const labelIn = (call: Call, metric: Metric): ValueLabel | undefined => call.labels[columnOf(call, metric)]
+
+const areEqual = (a: Call, b: Call, metric: Metric): boolean =>
+  Object.is(valueIn(a, metric), valueIn(b, metric)) && Object.is(a.weight, b.weight)
+
+const firstPassOver = (step: number): Position => ({ step, pass: 0, repeat: 0 })
 
 const newSeries = (): Series => ({
   latest: new Map(),
@@ -349,7 +360,7 @@ const newSeries = (): Series => ({
 })
 
 const byPosition = (a: Position, b: Position): number =>
-  a.pass - b.pass || a.step - b.step || (a.repeat ?? 0) - (b.repeat ?? 0)
+  a.pass - b.pass || a.step - b.step || a.repeat - b.repeat
 
 const keyOf = ({ pass, repeat }: Position): number | string => (repeat ? `${pass} ${repeat}` : pass)
 
@@ -357,18 +368,18 @@ const isSent = ({ sealed, held }: Family, step: number): boolean =>
   sealed.has(step) && held?.has(step) !== true
 
 /** For a step whose ordinary row has closed. */
-function isUnsent({ sent, lastRepeat }: Series, logged: PassValue): boolean {
-  const { member, step, pass, repeat } = logged
+function isUnsent({ sent, lastRepeat }: Series, position: Position, member: Member): boolean {
+  const { step, pass, repeat } = position
   if (!repeat) return pass > 0 && sent.get(pass)?.has(step) !== true
-  return lastRepeat?.launch !== member.launch || byPosition(logged, lastRepeat) > 0
+  return lastRepeat?.launch !== member.launch || byPosition(position, lastRepeat) > 0
 }
 
 const laterOf = ({ family }: Metric, { open }: Series): OpenPass[] =>
   [...open].flatMap(([step, passes]) => (isSent(family, step) ? [...passes.values()] : [])).sort(byPosition)
 
-/** Of each rank, the value of its newest attempt, unless that is superseded. */
-function countedOf({ family }: Metric, { step, values }: OpenPass): PassValue[] {
-  return select(family, step, [...values.values()])
+/** Of each rank, the call of its newest attempt, unless that is superseded. */
+function countedOf({ family }: Metric, { step, calls }: OpenPass): Call[] {
+  return select(family, step, [...calls.values()])
     .sort(({ member: a }, { member: b }) => rankOf(a).rank - rankOf(b).rank || a.started - b.started)
     .filter(({ member }, i, all) => all[i + 1]?.member.rank !== member.rank)
 }

@@ -59,7 +59,7 @@ export class RowStream {
   private readonly rewinds = new Map<Metric, number>()
   private of: readonly number[] = []
   /** The metrics that have had a held row. Absent if there are none. */
-  declare private everHeld?: Set<Metric>
+  private readonly everHeld = new Set<Metric>()
   /** How often closed rows were rewound. */
   rewindCount = 0
 
@@ -77,7 +77,6 @@ export class RowStream {
 
   /** In place of `seal`. Returns the members of the row's points. */
   hold(family: Family, step: number, at: number): readonly number[] {
-    this.everHeld ??= new Set()
     if (family.held === undefined) for (const metric of family.metrics) this.everHeld.add(metric)
     this.give({ metrics: family.metrics, step, of: [], amends: false, at, kind: 'held' })
     return this.shared(this.merge.holders(family, step))
@@ -125,7 +124,7 @@ export class RowStream {
 
   /** What no `release` or `amend` note has sent off yet, in the order in which they will. */
   *unsent(): Iterable<Unsent> {
-    for (const { metrics, held } of new Set(Array.from(this.everHeld ?? [], ({ family }) => family))) {
+    for (const { metrics, held } of new Set(Array.from(this.everHeld, ({ family }) => family))) {
       for (const [step, { of, late }] of held ?? []) yield { metrics, step, of: [...of, ...late] }
     }
     yield* this.merge.passes?.unsent() ?? []
