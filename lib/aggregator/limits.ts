@@ -91,7 +91,7 @@ export const UPLOADS_NAMED_MAX = 8
 /** A status younger than this (ms) is of an aggregator that was just there. */
 export const PICTURE_FRESH_MS = 2 * STATUS_REFRESH_MS
 /** A printed warning cannot be withdrawn, so a slower rank gets this long to report a loaded state (ms). */
-export const REPLACEMENT_NOTICE_AFTER_MS = 30_000
+export const ROW_WARNING_AFTER_MS = 30_000
 /** The steps of ranks and of child processes are compared this often (ms). It visits every process. */
 export const ROW_CHECK_INTERVAL_MS = 10_000
 /** Undeclared nodes get this long (ms) to ask for the run of a short launch. It is half the exit timeout. */

@@ -22,7 +22,6 @@ import { differentNames, overruledMetadata, redactions, refusedKey } from './sta
 import type { AggregatorOptions } from './options.ts'
 import type { Part } from './part.ts'
 import type { PartsContext } from './parts-context.ts'
-import { overwriteNotices, replacementNotices } from './status/replacement-notices.ts'
 import { RowChecks, rowWarningNotices } from './status/row-checks.ts'
 import { Stops } from './stops.ts'
 import { rateNotices, rateWriter } from './storage/rates.ts'
@@ -81,9 +80,7 @@ export class Parts {
       { notices: history },
       { notices: (options.warnings ?? []).map((line, i) => ({ id: `config:${i}`, line })) },
       newGaps(context),
-      replacementNotices(state, uploader ? run : dir),
       overwriteCounter(context),
-      overwriteNotices(state, uploader ? run : dir),
       new RowChecks(context, (firstMember) => this.matching?.reports(firstMember) ?? []),
       rowWarningNotices(state, uploader ? run : dir),
       differentNames(state),

@@ -3,12 +3,29 @@ import { count, plural } from '../base/core-count.ts'
 import { printable } from '../base/printable.ts'
 import { commandLine } from './command-line.ts'
 import { rolePrefix } from './role-names.ts'
-import type { RowWarning } from './run-status.ts'
+import type { Overwritten, Replacement, RowWarning, RunStatus } from './run-status.ts'
 
 /** Metric names in one warning of a status, which is rewritten every few seconds. */
 export const WARNED_METRICS_MAX = 200
 /** … and in its line of text. */
 const LISTED_METRICS_MAX = 20
+
+/** A status has the replaced values in fields of their own. */
+export type AnyRowWarning =
+  | RowWarning
+  | ({ kind: 'went-back' } & Overwritten)
+  | ({ kind: 'replaced-by-launch' } & Replacement)
+
+export function rowWarningsOf(
+  status: Pick<RunStatus, 'overwritten' | 'replacements' | 'rowWarnings'>,
+): AnyRowWarning[] {
+  const { overwritten, replacements = [], rowWarnings = [] } = status
+  return [
+    ...(overwritten === undefined ? [] : [{ kind: 'went-back' as const, ...overwritten }]),
+    ...replacements.map((one) => ({ kind: 'replaced-by-launch' as const, ...one })),
+    ...rowWarnings,
+  ]
+}
 
 /** Quotes the first names of `total` metrics, as in `'a', 'b' and 3 other metrics`. */
 export function metricList(names: readonly string[], total: number): string {
@@ -17,14 +34,11 @@ export function metricList(names: readonly string[], total: number): string {
   return items.length > 1 ? `${items.slice(0, -1).join(', ')} and ${items.at(-1)}` : items.join('')
 }
 
-/**
- * The remedies need nothing but the script's own logging calls, whichever drop-in takes them.
- *
- * @param run The ID or directory by which `rankzero export` finds the run.
- */
-export function rowWarningText(warning: RowWarning, run: string): string {
+/** @param run The ID or directory by which `rankzero export` finds the run. */
+export function rowWarningText(warning: AnyRowWarning, run: string): string {
   const points = commandLine(['rankzero', 'export', '--points', run])
-  return printable(`${rolePrefix(warning.role)}${describe(warning)}. Every value is in: ${points}`)
+  const where = 'metric' in warning ? 'The earlier values are marked as superseded in' : 'Every value is in'
+  return printable(`${rolePrefix(warning.role)}${describe(warning)}. ${where}: ${points}`)
 }
 
 /** What the unmatched calls of a run have logged, or null if there are none. */
@@ -39,8 +53,23 @@ export function unmatchedText(points: number, counts: number, run: string): stri
   )
 }
 
-function describe(warning: RowWarning): string {
-  const metrics = metricList(warning.metrics, warning.metricCount)
+function describe(warning: AnyRowWarning): string {
+  const names = 'metric' in warning ? (warning.metrics ?? [warning.metric]) : warning.metrics
+  const metrics = metricList(names, warning.metricCount)
+  if (warning.kind === 'went-back') {
+    return (
+      `the script went back to earlier steps and replaced ${plural(warning.points, 'value')} of ${metrics} ` +
+      "in the run's rows. Pass a step that keeps growing across epochs, or call run.resume(step=) before " +
+      'a rollback'
+    )
+  }
+  if (warning.kind === 'replaced-by-launch') {
+    return (
+      `launch ${warning.launch} replaced the values of ${metrics} from the first step. For separate runs, ` +
+      'give each training a different name or config in init(), or its own rankzero run, and do not share ' +
+      'a run key'
+    )
+  }
   if (warning.kind === 'step-drift') {
     const [has, lacks] = warning.ranks
     return (

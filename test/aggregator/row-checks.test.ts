@@ -1,6 +1,6 @@
 /** Which jobs get a warning about their rows, and when. */
 import { describe, expect, it } from 'vitest'
-import { REPLACEMENT_NOTICE_AFTER_MS } from '../../lib/aggregator/limits.ts'
+import { ROW_WARNING_AFTER_MS } from '../../lib/aggregator/limits.ts'
 import { rowWarningNotices } from '../../lib/aggregator/status/row-checks.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { metricList, rowWarningText } from '../../lib/record/row-warnings.ts'
@@ -32,8 +32,8 @@ describe('a stored warning about steps', () => {
       part.statusWritten!({ ...shown(state), updatedAt, endedAt })
       return part.notices!.map(({ line }) => line)
     }
-    for (const at of [0, 2 * REPLACEMENT_NOTICE_AFTER_MS]) expect(linesAt(at, null)).toEqual([])
-    expect(linesAt(2 * REPLACEMENT_NOTICE_AFTER_MS, 1)).toEqual([
+    for (const at of [0, 2 * ROW_WARNING_AFTER_MS]) expect(linesAt(at, null)).toEqual([])
+    expect(linesAt(2 * ROW_WARNING_AFTER_MS, 1)).toEqual([
       expect.stringMatching(
         /^rank 0 logged 'loss' without a step in 1,001 calls, and rank 1 in 1,000.* step=/,
       ),
@@ -103,10 +103,10 @@ describe('several values at one step', () => {
     desk.take(repeat(trainer, 'a'))
     expect(status(0)).toEqual([])
     desk.take(repeat(trainer, 'b'))
-    expect(status(REPLACEMENT_NOTICE_AFTER_MS)).toEqual(["'a' and 'b'"])
+    expect(status(ROW_WARNING_AFTER_MS)).toEqual(["'a' and 'b'"])
     desk.take(repeat(trainer, 'c'))
-    expect(status(3 * REPLACEMENT_NOTICE_AFTER_MS)).toEqual(["'a' and 'b'"])
-    expect(status(3 * REPLACEMENT_NOTICE_AFTER_MS, 1)).toEqual(["'a' and 'b'", "'a', 'b' and 'c'"])
+    expect(status(3 * ROW_WARNING_AFTER_MS)).toEqual(["'a' and 'b'"])
+    expect(status(3 * ROW_WARNING_AFTER_MS, 1)).toEqual(["'a' and 'b'", "'a', 'b' and 'c'"])
     printed.clear()
     part = rowWarningNotices(desk.end(trainer).note('session', { state: 'ended' }).state, 'R')
     expect(status(0, 1)).toEqual([])

@@ -1,7 +1,7 @@
 /** Steps that a process logs again: what Comet gets, and what counts as overwritten. */
 import { expect, it } from 'vitest'
-import { REPLACEMENT_NOTICE_AFTER_MS } from '../../lib/aggregator/limits.ts'
-import { overwriteNotices } from '../../lib/aggregator/status/replacement-notices.ts'
+import { ROW_WARNING_AFTER_MS } from '../../lib/aggregator/limits.ts'
+import { rowWarningNotices } from '../../lib/aggregator/status/row-checks.ts'
 import { metricsOf } from '../../lib/backend/comet/core-values.ts'
 import { countOverwrites, needsCounting } from '../../lib/query/overwrites.ts'
 import { readRows } from '../../lib/query/streams/row-reader.ts'
@@ -109,12 +109,12 @@ it.each([
 it('warns after a delay or at the end, and not in later jobs', () => {
   const { state } = play('0=1 1=2 0=3', false)
   const printed = (change: object, before = newDesk().state): string => {
-    const part = overwriteNotices(before, 'R')
+    const part = rowWarningNotices(before, 'R')
     for (const one of [{}, change]) part.statusWritten!({ ...shown(state), ...one })
     return part.notices!.map(({ line }) => line).join()
   }
   expect(printed({ updatedAt: 1 })).toBe('')
-  expect(printed({ updatedAt: REPLACEMENT_NOTICE_AFTER_MS })).toContain("replaced 1 value of 'loss'")
+  expect(printed({ updatedAt: ROW_WARNING_AFTER_MS })).toContain("replaced 1 value of 'loss'")
   expect(printed({ endedAt: 1 })).toContain('Pass a step that keeps growing')
   expect(printed({ endedAt: 1 }, state)).toBe('')
 })

@@ -1,7 +1,7 @@
 /** Which launches get the warning about replaced values, and when a job prints it. */
 import { expect, it } from 'vitest'
-import { REPLACEMENT_NOTICE_AFTER_MS } from '../../lib/aggregator/limits.ts'
-import { replacementNotices } from '../../lib/aggregator/status/replacement-notices.ts'
+import { ROW_WARNING_AFTER_MS } from '../../lib/aggregator/limits.ts'
+import { rowWarningNotices } from '../../lib/aggregator/status/row-checks.ts'
 import { replacementsOf } from '../../lib/query/status/replacements.ts'
 import { Kind, type Origin } from '../../lib/record/index.ts'
 import { EAGER, replayed, shown } from '../state/archive-kit.ts'
@@ -100,11 +100,11 @@ it('counts the metrics of an archived launch without unpacking it', () => {
 it('prints after slower ranks have had time to load a state, or at the end, and not in later jobs', () => {
   const desk = play('loss 0 | loss 0')
   const printedAfter = (...changes: object[]): string[] => {
-    const part = replacementNotices(desk.state, 'R')
+    const part = rowWarningNotices(desk.state, 'R')
     for (const change of [{}, ...changes]) part.statusWritten!({ ...shown(desk.state), ...change })
     return part.notices!.map(({ line }) => line.split(' replaced')[0]!)
   }
-  const updatedAt = REPLACEMENT_NOTICE_AFTER_MS
+  const updatedAt = ROW_WARNING_AFTER_MS
   expect(printedAfter({ updatedAt: updatedAt - 1 })).toEqual([])
   expect(printedAfter({ updatedAt: 1 }, { updatedAt })).toEqual(['launch 2'])
   expect(printedAfter({ updatedAt, replacements: undefined })).toEqual([])

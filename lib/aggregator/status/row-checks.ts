@@ -1,11 +1,12 @@
 /** Looks for rows that mix batches or hide values, and passes the warnings to the job's stderr. */
 import type { Notice } from '../../journal/notices.ts'
 import { contestedFamilies, findChildOverwrites } from '../../query/child-overwrites.ts'
-import { rowWarningText } from '../../record/row-warnings.ts'
+import { rowWarningsOf, rowWarningText, type AnyRowWarning } from '../../record/row-warnings.ts'
+import type { RunStatus } from '../../record/run-status.ts'
 import type { State } from '../../state/index.ts'
-import type { Family, Member, Metric } from '../../state/model.ts'
+import { firstOf, type Family, type Member, type Metric } from '../../state/model.ts'
 import type { RowReport } from '../../state/types.ts'
-import { REPLACEMENT_NOTICE_AFTER_MS, ROW_CHECK_INTERVAL_MS } from '../limits.ts'
+import { ROW_CHECK_INTERVAL_MS, ROW_WARNING_AFTER_MS } from '../limits.ts'
 import type { Part } from '../part.ts'
 import { asNote, LedgerTask, type TaskOptions } from '../storage/ledger-tasks.ts'
 
@@ -76,7 +77,7 @@ export class RowChecks implements Part {
 
   #isReported({ role, name }: Metric): boolean {
     const { rowWarnings } = this.#options.state
-    return rowWarnings?.has({ kind: 'concurrent-children', role }, name, this.#firstMember) === true
+    return rowWarnings.has({ kind: 'concurrent-children', role }, name, this.#firstMember)
   }
 
   *#read(): Generator<void, RowReport[]> {
@@ -89,28 +90,43 @@ export class RowChecks implements Part {
 }
 
 /**
- * One line for each warning of the present job. A list of metrics waits for more names, and is repeated at
- * the end if it has grown since. Unequal numbers of calls are printed only at the end.
+ * One line for each warning of the present job. It waits, because its list of metrics may grow and another
+ * rank may still declare a rewind, and is repeated at the end if the list has grown since. Unequal numbers of
+ * calls are printed only at the end.
  *
  * @param run The ID or directory by which `rankzero export` finds the run.
  */
 export function rowWarningNotices(state: State, run: string): Part {
   const firstMember = firstMemberOf(state)
-  const seenAt = new Map<string, number>()
-  const notices = new Map<string, Notice>()
+  const overwrittenBefore = state.overwrites.found?.points ?? 0
+  let known = new Map<string, { since: number; notice?: Notice | undefined }>()
+
+  function ofThisJob({ overwritten, replacements = [] }: RunStatus): AnyRowWarning[] {
+    return rowWarningsOf({
+      overwritten: (overwritten?.points ?? 0) > overwrittenBefore ? overwritten : undefined,
+      replacements: replacements.filter(({ role, launch: number }) => {
+        const launch = state.timeline.launches.of({ name: role })[number - 1]
+        return launch !== undefined && firstOf(launch).index >= firstMember
+      }),
+      rowWarnings: state.rowWarnings.list(firstMember),
+    })
+  }
+
   return {
     get notices() {
-      return [...notices.values()]
+      return [...known.values()].flatMap(({ notice }) => notice ?? [])
     },
-    statusWritten({ updatedAt, endedAt }) {
-      for (const warning of state.rowWarnings?.list(firstMember) ?? []) {
-        const key = `${warning.kind}:${warning.role}:${firstMember}`
-        const since = seenAt.get(key) ?? updatedAt
-        seenAt.set(key, since)
-        const isComplete =
-          warning.kind !== 'unequal-calls' && updatedAt - since >= REPLACEMENT_NOTICE_AFTER_MS
-        if (endedAt === null && (!isComplete || notices.has(key))) continue
-        notices.set(key, { id: `${key}:${warning.metricCount}`, line: rowWarningText(warning, run) })
+    statusWritten(status) {
+      const { updatedAt, endedAt } = status
+      const before = known
+      known = new Map()
+      for (const warning of ofThisJob(status)) {
+        const key = [warning.kind, warning.role, 'launch' in warning ? warning.launch : firstMember].join(':')
+        const { since, notice } = before.get(key) ?? { since: updatedAt }
+        const hasWaited = warning.kind !== 'unequal-calls' && updatedAt - since >= ROW_WARNING_AFTER_MS
+        const isDue = endedAt !== null || (hasWaited && notice === undefined)
+        const id = `${key}:${warning.metricCount}`
+        known.set(key, { since, notice: isDue ? { id, line: rowWarningText(warning, run) } : notice })
       }
     },
   }

@@ -1,8 +1,7 @@
 import { brief, count, plural } from '../../base/terminal.ts'
 import { lastFailures } from '../../record/findings.ts'
 import { failureLine, signalText } from '../../record/failure-text.ts'
-import { overwrittenText, replacementText } from '../../record/replacements.ts'
-import { rowWarningText, unmatchedText } from '../../record/row-warnings.ts'
+import { rowWarningsOf, rowWarningText, unmatchedText } from '../../record/row-warnings.ts'
 import { omissionText } from '../../record/omissions.ts'
 import { refusalAdvice } from '../../record/refusal-text.ts'
 import type {
@@ -133,11 +132,7 @@ function troubleFields(status: ShownStatus): Field[] {
     ...status.incomplete === undefined ? [] : [['copy', style('red', status.incomplete)] satisfies Field],
     ...status.missingAssets === undefined ? [] : [['files', status.missingAssets] satisfies Field],
     ...(status.gaps ?? []).map((what): Field => ['gap', style('red', what)]),
-    ...(status.overwritten ? [status.overwritten] : []).map((one): Field =>
-      ['replaced', style('yellow', overwrittenText(one, status.bucket ? status.run : status.dir))]),
-    ...(status.replacements ?? []).map((one): Field =>
-      ['replaced', style('yellow', replacementText(one, status.bucket ? status.run : status.dir))]),
-    ...(status.rowWarnings ?? []).map((one): Field => [
+    ...rowWarningsOf(status).map((one): Field => [
       'ranks' in one ? 'steps' : 'replaced',
       style('yellow', rowWarningText(one, status.bucket ? status.run : status.dir)),
     ]),
