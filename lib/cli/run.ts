@@ -128,7 +128,7 @@ export function superviseOptions(
   }
   const attach = {
     resume: resumed?.dir ?? resume, project: final('project'), name: final('name'),
-    'on-collision': get('onCollision'),
+    'on-collision': get('onCollision'), backends: get('backend').join(),
   }
   const sessionArgs: string[] = []
   for (const [name, flag] of [['project', '--project'], ['name', '--name'], ['key', '--key']] as const) {

@@ -18,6 +18,8 @@ export interface Wanted {
   project: string | null
   name: string | null
   'on-collision': string
+  /** The job's backends, joined by commas. */
+  backends: string
 }
 
 export interface SuperviseOptions {

@@ -102,6 +102,25 @@ it.each([
   120_000,
 )
 
+it("never sends another project's run to the backend of a job with the same key", async () => {
+  const job = (project: string, ...flags: string[]): Promise<string> =>
+    printed(place.run([...KEYED, ...flags, '--', ...TRAIN], inProject(project)))
+  const backendsOf = (run: string): string[] => place.picture(run)!.backends.map(({ name }) => name)
+  await job('digits')
+  const { run } = place.picture()!
+  expect(await job('speech', '--backend', 'jsonl')).toBe('False None')
+  expect(place.runs().map(backendsOf)).toEqual([['local'], ['local', 'jsonl']])
+  expect(existsSync(join(place.dir, run, 'rows.jsonl'))).toBe(false)
+}, 120_000)
+
+it('adds a backend to the run that its script resumes', async () => {
+  await printed(place.run([...KEYED, '--', ...TRAIN], inProject('digits')))
+  const job = place.run([...KEYED, '--backend', 'jsonl', '--', ...TRAIN], inProject('digits'))
+  expect(await printed(job)).toBe('True 1')
+  expect(place.runs()).toHaveLength(1)
+  expect(place.picture()!.backends).toMatchObject([{ name: 'local' }, { name: 'jsonl', pending: 0 }])
+}, 120_000)
+
 it('shares its key with a live job only in another project', { timeout: 120_000 }, async () => {
   const live1 = place.run([...KEYED, '--', ...TRAIN], inProject('digits', { UNTIL: 'done' }))
   await live(1)

@@ -199,9 +199,12 @@ function guess(caller: Caller, keyed: ReadonlyMap<string, FoundRun>): Choice {
   const { resume, name, onCollision, defaultProject } = caller
   const [project, found] = keyed.entries().next().value!
   const isNamed = project !== defaultProject
-  // These would stop the job for the sake of a run that may be another project's.
-  const isUnsafe =
-    isNamed && (resume === 'never' || closedPath(found) !== undefined || isTakenByOther(found, caller))
+  const { status } = look(found)
+  // The run may be another project's, so it must neither stop this job nor reach this job's trackers.
+  const isNew = (one: string): boolean => one !== 'local' && !status?.backends.some((own) => own.name === one)
+  const stopsJob = (): boolean =>
+    resume === 'never' || closedPath(found) !== undefined || isTakenByOther(found, caller)
+  const isUnsafe = isNamed && (caller.backends.some(isNew) || stopsJob())
   return {
     found: keyed.size > 1 || isUnsafe ? null : found,
     provisional: {
@@ -209,7 +212,7 @@ function guess(caller: Caller, keyed: ReadonlyMap<string, FoundRun>): Choice {
       name,
       'on-collision': onCollision,
       project: isNamed ? project : null,
-      leavesProject: look(found).status?.stage?.leavesProject,
+      leavesProject: status?.stage?.leavesProject,
     },
   }
 }

@@ -34,6 +34,8 @@ export interface Caller {
   pid: number
   /** See lock/core-requeue.ts. */
   signature: string[]
+  /** Those that a supervisor would add to the run that it opens. */
+  backends: string[]
   /** See `Placement.earlier`. */
   earlier?: string | null
   /** It asks for the run of one stage, in a job that has found its first run. */

@@ -60,6 +60,7 @@ function callerOf(flags: Flags): Caller {
     isRemote: isGuest && (setting(flags, 'secretFile') !== null || (isSupervisor && isBucketDir(dir))),
     pid,
     signature: text(flags, 'signature')?.split(',') ?? signatureOfProcess(pid),
+    backends: text(flags, 'backends')?.split(',') ?? [],
     earlier: text(flags, 'earlier'),
     stage: stageOf(flags),
   }
@@ -96,6 +97,7 @@ async function answer(argv: readonly string[]): Promise<object> {
     'name',
     'resume',
     'signature',
+    'backends',
     'on-collision',
     'discard',
     'stage',
