@@ -110,6 +110,7 @@ async function serve(open: OpenRequest, requests: AsyncIterable<Request>): Promi
   }
   let job: Supervision = {
     env: disabledEnv(options),
+    cli: options.cli,
     runDir: null,
     runId: () => 'disabled',
     result: () => ({ id: 'disabled', status: null }),

@@ -46,7 +46,7 @@ export class Job {
   }
 
   async start(): Promise<void> {
-    const { command, nproc, onFailure, launcher, console: mode } = this.#context.options
+    const { command, nproc, onFailure, launcher, cli, console: mode } = this.#context.options
     const port = nproc === null ? 0 : await freePort()
     const env = jobEnv(this.#context)
     this.#beginAttempt()
@@ -55,7 +55,7 @@ export class Job {
       return
     }
     if (nproc !== null && mode !== 'raw') {
-      this.#console = new Console(mode, nproc, await this.#consoleDir(), env['RANKZERO_CAPTURE'] === '1')
+      this.#console = new Console(mode, nproc, await this.#consoleDir(), cli, env['RANKZERO_CAPTURE'] === '1')
     }
     const alone = launcherEnv(this.#context, env)
     this.signals.workers = new Workers({
@@ -94,6 +94,7 @@ export class Job {
     const [{ run, runs, name, among }, { signals }] = [this.#context, this]
     return {
       env,
+      cli: this.#context.options.cli,
       runDir: run.dir,
       runId: () => name.id,
       result: () => this.#ending.result ?? { id: name.id ?? '', status: null },

@@ -68,6 +68,7 @@ export interface SuperviseOptions {
 export interface Supervision {
   /** For its workers, without their ranks. */
   env: NodeJS.ProcessEnv
+  cli: readonly string[]
   runDir: string | null
   runId(): string | null
   /** Once the job has finished: its first run, or the one that the script has resumed instead. */

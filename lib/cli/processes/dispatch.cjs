@@ -36,12 +36,13 @@ function tuneBusyAggregator() {
   setV8Flags('--no-allocation-site-pretenuring')
 }
 
-if (['run', 'session', 'agent', 'aggregator', 'attach'].includes(name)) {
+const isSupervisor = ['run', 'session', 'keep-console'].includes(name)
+if (isSupervisor || ['agent', 'aggregator', 'attach'].includes(name)) {
   // An aggregator that serves many nodes, or may replay a long ledger, needs speed more than 15 MB.
   const isBusy = args.includes('--wide') || (args.includes('--resume') && !args.includes('--new'))
   if (major <= NEWEST && name !== 'attach' && !(name === 'aggregator' && isBusy)) keepV8Small()
   else if (major <= NEWEST && name === 'aggregator') tuneBusyAggregator()
-  require(`./${name === 'session' ? 'run' : name}/index.js`)
+  require(`./${isSupervisor ? 'run' : name}/index.js`)
 } else if (BUNDLES.has(name)) {
   require(`./${BUNDLES.get(name)}/index.js`)
 } else {

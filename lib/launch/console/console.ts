@@ -70,9 +70,11 @@ export class Console {
 
   /**
    * `dir`: where the files go, which is there (consoleDir); null: there is no place for them.
-   * `isInLedger`: the ranks record their lines themselves.
+   * `cli`: the rankzero command. `isInLedger`: the ranks record their lines themselves.
    */
-  constructor(mode: ConsoleMode, nproc: number, dir: string | null, isInLedger = false) {
+  constructor(
+    mode: ConsoleMode, nproc: number, dir: string | null, cli: readonly string[], isInLedger = false,
+  ) {
     this.mode = mode
     this.dir = dir
     const { stdout, stderr } = process
@@ -90,7 +92,7 @@ export class Console {
     for (const rank of ranks) this.collapser.open(rank)
     beforeWeSay(() => this.undraw())
     const paths = this.sources.map(({ rank }) => this.dir === null ? '/dev/null' : logPath(this.dir, rank))
-    this.dismissReader = pipes === null ? () => {} : keepReading(pipes, paths)
+    this.dismissReader = pipes === null ? () => {} : keepReading(pipes, [...cli, 'keep-console', ...paths])
   }
 
   /** What a worker's environment has besides: Python keeps lines back when it does not see a terminal. */

@@ -47,20 +47,23 @@ export function restOf({ read }: Pipe): Buffer {
 }
 
 /**
- * Waits for a word of ours; without it, we were killed, and the workers' output still needs a reader. Who
- * opens a FIFO without a writer waits for one: here it is himself, for that moment, since all may be gone.
+ * Waits for a word of ours; without it, we were killed, and the workers' output still needs a reader. If that
+ * reader fails, the output is discarded, because a pipe without a reader would kill the workers. Who opens a
+ * FIFO without a writer waits for one: here it is himself, for that moment, since all may be gone.
  */
 const KEEP_READING = 'read -r _ && exit 0\n'
-  + 'n=3\n'
-  + 'for file; do (exec <>"/dev/fd/$n"; exec cat <"/dev/fd/$n" >>"$file") & n=$((n + 1)); done\n'
+  + 'n=3 end=$((3 + $1)); shift\n'
+  + '"$@" && exit 0\n'
+  + 'while [ $n -lt $end ]; do (exec <>"/dev/fd/$n"; exec cat <"/dev/fd/$n") & n=$((n + 1)); done\n'
   + 'wait\n'
 
 /**
  * A small process that holds the pipes as well: when this one is killed, workers that print go on, as they
- * would on a terminal, and their output goes to `files`. Returns what sends it away.
+ * would on a terminal. It then runs the command `reader`, with the pipes as descriptors from 3 on. Returns
+ * what sends it away.
  */
-export function keepReading(pipes: readonly Pipe[], files: readonly string[]): () => void {
-  const child = spawn('/bin/sh', ['-c', KEEP_READING, 'rankzero', ...files], {
+export function keepReading(pipes: readonly Pipe[], reader: readonly string[]): () => void {
+  const child = spawn('/bin/sh', ['-c', KEEP_READING, 'rankzero', `${pipes.length}`, ...reader], {
     stdio: ['pipe', 'ignore', 'ignore', ...pipes.map(({ read }) => read)], detached: true, cwd: '/',
   })
   child.on('error', () => {})

@@ -44,7 +44,8 @@ export class SessionLaunch {
     const [job, [env = {}]] = [this.#job, envs]
     checkCommand(command, cwd, env)
     const isInLedger = env['RANKZERO_CAPTURE'] === '1'
-    const console = mode === 'raw' ? null : new Console(mode, envs.length, await job.consoleDir(), isInLedger)
+    const console =
+      mode === 'raw' ? null : new Console(mode, envs.length, await job.consoleDir(), job.cli, isInLedger)
     const [onExit, signals] = [this.#recorder(envs), job.signals()]
     const stoppedFile = stoppedFileOf(env)
     const envOf = (local: number): NodeJS.ProcessEnv => ({
