@@ -308,7 +308,7 @@ export function boundsPage(): string {
     'timeouts are in the `limits.ts` files of the source.',
     '',
     'The *supervisor* is `rankzero run`, and [Concepts](../concepts.md) explains the other processes. A node',
-    'is [undeclared](run-selection.md#a-wrapper-on-each-node) if its supervisor knows of no other nodes.',
+    'is [undeclared](../guide/nodes.md#a-script-on-each-node) if its supervisor knows of no other nodes.',
     ...PARTS.flatMap((part) => ['', `## ${part.title}`, '', ...tableOf(part)]),
     '',
     '## Waits without a timeout',

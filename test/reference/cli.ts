@@ -52,7 +52,7 @@ const ELSEWHERE: Record<string, [starts: string[], link: string]> = {
     ],
     '[Settings](settings.md) describes each option. See also [launchers](../guide/launchers.md), ' +
       '[signals](ranks.md#signals), ' +
-      '[timeouts](bounds.md) and\n[several runs in one job](run-selection.md#rules).',
+      '[timeouts](bounds.md) and\n[several runs in one job](../guide/which-run.md).',
   ],
   ui: [['The links contain'], 'See [access tokens](dashboard.md#access-tokens).'],
   import: [['Runs keep their', 'A truncated'], 'See [Importing](../guide/importing.md).'],
