@@ -88,12 +88,9 @@ it('records, resumes and sends the scripts of the Comet guide', async (context) 
   expect(await comet.desk.experiments()).toMatchObject([sent, sent])
 })
 
-it('prints what the guides to logging and managing runs show', async (context) => {
-  const names = ['configs', 'reductions', 'axes', 'histograms', 'managing']
-  const place = await follow(
-    context,
-    names.map((name) => `docs/guide/${name}.md`),
-  )
+it('prints what the pages on logging and managing runs show', async (context) => {
+  const pages = ['docs/reference/logging.md', 'docs/guide/axes.md', 'docs/reference/stored-runs.md']
+  const place = await follow(context, pages)
   expect(place.runs()).not.toEqual([])
 })
 
