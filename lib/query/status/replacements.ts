@@ -1,4 +1,4 @@
-/** Finds launches that replaced a metric from its first step (docs/reference/rows.md#launches). Pure. */
+/** Finds launches that replaced a metric from its first step (docs/reference/rows.md#warnings). Pure. */
 import { greatest, least } from '../../base/extremes.ts'
 import { WARNED_METRICS_MAX } from '../../record/row-warnings.ts'
 import type { Replacement } from '../../record/run-status.ts'

@@ -119,7 +119,7 @@ work. The run directory has its own, because a row must pair the same call of al
 |---|---|---|
 | `log_metric("acc", v)` in `train()` | `acc` in the context `train` | `train_acc` |
 | A metric without `step=` | The current step, which `backward()` advances | The metric's next free step |
-| Several values at one step | All | The last one, with a [warning](rows.md#several-values-at-one-step) |
+| Several values at one step | All | The last one, with a [warning](rows.md#warnings) |
 | `log_parameters({"opt": {"lr": v}})` | `opt\\|lr` | `lr` inside `opt` |
 | `set_epoch()` | The epoch of each value, and `curr_epoch` | The metric `epoch` |
 
