@@ -1,4 +1,4 @@
-/** The head and the chunks of a run in a bucket, and their local copies (docs/reference/buckets.md). */
+/** The head and the chunks of a run in a bucket, and their local copies (docs/contributing/storage.md). */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'

@@ -16,7 +16,7 @@ import { readEdits, withEdits } from '../query/edits.ts'
 import { mayRead, mayWrite } from './permissions.ts'
 import { nameOf, parentOf, type FoundRun } from './find-run.ts'
 
-/** The output of `rankzero status --json`. docs/reference/run-directory.md describes the other fields. */
+/** The output of `rankzero status --json`. docs/contributing/storage.md describes the other fields. */
 export interface ShownStatus extends RunStatus {
   /** One of the states in docs/reference/endings.md, such as `live`, `ended` or `interrupted`. */
   state: string
