@@ -37,10 +37,16 @@ describe('documents', () => {
     expect(brokenLinks(page, read(page))).toEqual([])
   })
 
-  it('the index leads to every page of docs/', () => {
+  it.each(['CHANGELOG.md', 'docs/reference/compatibility.md'])('%s leads to the upgrade notes', (page) => {
+    expect(read(page)).toContain('/guide/upgrading.md)')
+  })
+
+  it('the index leads to every page of docs/ but the upgrade notes', () => {
     const index = read('docs/README.md')
     const pages = filesOf(['docs'], /\.md$/).map((path) => relative('docs', path))
-    expect(pages.filter((path) => path !== 'README.md' && !index.includes(`(${path})`))).toEqual([])
+    expect(pages.filter((path) => path !== 'README.md' && !index.includes(`(${path})`))).toEqual([
+      'guide/upgrading.md',
+    ])
   })
 
   it('the sources cite pages that there are', () => {
