@@ -136,6 +136,7 @@ function markdownOf(doc: string): string {
   return doc
     .replace(/docs\/reference\/([\w-]+\.md)/g, '[$1]($1)')
     .replace(/docs\/(guide\/[\w-]+\.md)/g, '[the guide](../$1)')
+    .replace(/docs\/(contributing\/([\w-]+\.md))/g, '[$2](../$1)')
     .replace('\n@', '\n\n@')
     .replace(/^@param (\S+)/gm, '- `$1`:')
     .replace(/^@returns/gm, '- **Returns:**')
