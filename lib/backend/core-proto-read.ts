@@ -66,17 +66,25 @@ export class Message {
    * import reads millions of messages, for which a map and a buffer per field would cost most of the time.
    */
   readonly #fields: number[] = []
+  readonly #maxFields: number
 
-  constructor(data: Buffer, start = 0, end = data.length) {
+  /** @param maxFields Also applies to each nested message. */
+  constructor(data: Buffer, start = 0, end = data.length, maxFields = PROTO_FIELDS_MAX) {
     this.#data = data
+    this.#maxFields = maxFields
     const cursor = new Cursor(data, start, end)
     for (let count = 0; !cursor.isAtEnd; count++) {
-      if (count === PROTO_FIELDS_MAX) throw new Malformed('a message has too many fields')
+      if (count === maxFields) throw new Malformed('a message has too many fields')
       const tag = cursor.varint()
       const field = Math.floor(tag / 8)
       if (tag % 8 === BYTES) this.#fields.push(field, cursor.skip(cursor.varint()), cursor.at)
       else this.#fields.push(field, cursor.number(tag % 8), NO_END)
     }
+  }
+
+  /** The number of the first field, or 0 if the message is empty. */
+  get firstField(): number {
+    return this.#fields[0] ?? 0
   }
 
   has(field: number): boolean {
@@ -164,6 +172,6 @@ export class Message {
   }
 
   #messageAt(at: number): Message {
-    return new Message(this.#data, this.#start(at), this.#end(at))
+    return new Message(this.#data, this.#start(at), this.#end(at), this.#maxFields)
   }
 }

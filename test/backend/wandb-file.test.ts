@@ -5,11 +5,15 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
+import { whole } from '../../lib/backend/core-proto.ts'
+import { Message } from '../../lib/backend/core-proto-read.ts'
+import { PROTO_FIELDS_MAX } from '../../lib/backend/limits.ts'
 import { packSteps, stepPartOf } from '../../lib/backend/wandb/core-batches.ts'
 import { LOG_HEAD, LogReader } from '../../lib/backend/wandb/core-log.ts'
 import {
-  exitRecord, Fields, headerRecord, HISTORY, item, summaryRecord,
+  exitRecord, headerRecord, HISTORY, historyRecord, item, rowItem, summaryRecord,
 } from '../../lib/backend/wandb/core-records.ts'
+import { pointsIn } from '../../lib/backend/wandb/live/core-read.ts'
 import { rewriteHistory } from '../../lib/backend/wandb/rewrite.ts'
 import { RunFile } from '../../lib/backend/wandb/run-file.ts'
 import { WandbRun } from '../../lib/backend/wandb/run.ts'
@@ -31,23 +35,12 @@ const opened = (): RunFile => new RunFile(path, () => [headerRecord()])
 const batch = (n: number, step: number, metric = 'loss', size = 1): Uint8Array =>
   packSteps([stepPartOf(n, step, 1000, [item(metric, '1'.repeat(size))]).data], 0)
 
-function fieldsOf(data: Buffer): [number: number, data: Buffer][] {
-  const found: [number, Buffer][] = []
-  for (const fields = new Fields(data); fields.next();) {
-    found.push([fields.number, data.subarray(fields.from, fields.to)])
-  }
-  return found
-}
-
 /** Steps in the order of the file, each with its metrics. */
 function history(): string[] {
   const steps: string[] = []
   for (const { data } of new LogReader(LOG_HEAD.length).read(readFileSync(path).subarray(LOG_HEAD.length))) {
-    for (const [number, body] of fieldsOf(data)) {
-      if (number !== HISTORY) continue
-      const items = fieldsOf(body).filter(([field]) => field === 1)
-        .map(([, one]) => fieldsOf(one).map(([, part]) => part.toString()))
-      const values = new Map(items.map(([name = '', value = '']) => [name, value]))
+    for (const body of new Message(data).messages(HISTORY)) {
+      const values = new Map(Array.from(body.messages(1), (one) => [one.text(1), one.text(16)]))
       const metrics = [...values.keys()].filter((name) => !/^(_|rankzero\/step)/.test(name))
       steps.push(`${values.get('_step')} ${metrics.join()}`)
     }
@@ -148,4 +141,10 @@ it('stays closed, whatever is told of the run after its end', async () => {
   run.close()
   await run.file.close()
   expect(readFileSync(path).equals(ended)).toBe(true)
+})
+
+it('reads back a step with more fields than an imported message may have', () => {
+  // Numbers take a fraction of the time that as many items would.
+  const filler = Buffer.alloc(2 * PROTO_FIELDS_MAX, whole(3, 0))
+  expect(pointsIn([historyRecord(0, [filler, rowItem('loss', '1', 7, false)])])).toBe(7)
 })

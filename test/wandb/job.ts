@@ -8,9 +8,10 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { onTestFinished, vi } from 'vitest'
 import { contentPath } from '../../lib/artifact/index.ts'
+import { Message } from '../../lib/backend/core-proto-read.ts'
 import type { Backend, BackendPlace } from '../../lib/backend/port.ts'
 import { LOG_HEAD, LogReader } from '../../lib/backend/wandb/core-log.ts'
-import { Fields, HISTORY, historyRecord, SUMMARY } from '../../lib/backend/wandb/core-records.ts'
+import { HISTORY, historyRecord, SUMMARY } from '../../lib/backend/wandb/core-records.ts'
 import { placeOf, wandbBackend } from '../../lib/backend/wandb/index.ts'
 import { objectText, readRecord } from '../../lib/backend/wandb/live/core-read.ts'
 import { positionPath } from '../../lib/backend/wandb/live/position.ts'
@@ -243,10 +244,10 @@ export class Job {
   #fileRecords(kind: number): Lines {
     const bytes = readFileSync(join(this.dir, `run-${this.place['id']}.wandb`)).subarray(LOG_HEAD.length)
     return [...new LogReader(LOG_HEAD.length).read(bytes)].flatMap(({ data }) => {
-      const fields = new Fields(data)
-      if (!fields.next() || fields.number !== kind) return []
+      const fields = new Message(data)
+      if (fields.firstField !== kind) return []
       // Both kinds have their items in the same field.
-      const record = readRecord(historyRecord(0, [data.subarray(fields.from, fields.to)]), 0)
+      const record = readRecord(historyRecord(0, [fields.bytes(kind)]), 0)
       const items = record.is === 'history' ? record.items : []
       return [parseLine(objectText(items.map(({ name, json }) => [name, json])))]
     })

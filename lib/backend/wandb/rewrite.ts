@@ -1,11 +1,13 @@
+import { bytes as bytesField } from '../core-proto.ts'
+import type { Message } from '../core-proto-read.ts'
 import { WANDB_SORT_BYTES } from './limits.ts'
 import type { LogRecord } from './core-log.ts'
-import { Fields, FILES, HISTORY, historyRecord, item, OUTPUT, STATS, WITHDRAWN } from './core-records.ts'
+import { FILES, HISTORY, historyRecord, item, OUTPUT, STATS, WITHDRAWN } from './core-records.ts'
 import {
   addValue, hasOnlyAutomatic, lineHead, newStep, STEP_AXIS, stepRecordOf, StepSync, type Step,
 } from './core-step.ts'
 import type { Newest } from './core-summary.ts'
-import { itemsOf } from './live/core-read.ts'
+import { itemsOf, parseMessage } from './live/core-read.ts'
 import type { LogWriter } from './run-file.ts'
 
 export interface Sorting {
@@ -37,15 +39,13 @@ export async function rewriteHistory(
   const places: { step: number; at: number; bytes: number }[] = []
   const files = new Set<string>()
   for await (const { data, at, end } of read(begin)) {
-    const fields = new Fields(data)
-    while (fields.next()) {
-      const { number } = fields
-      if (number === HISTORY) places.push({ step: stepOf(data, fields), at, bytes: end - at })
-      if (!KEPT.includes(number)) continue
-      const file = number === FILES ? data.toString('utf8', fields.from, fields.to) : ''
-      if (!files.has(file)) await out.add(data.subarray(fields.begin, fields.to))
-      if (file !== '') files.add(file)
-    }
+    const record = parseMessage(data)
+    const type = record.firstField
+    if (type === HISTORY) places.push({ step: stepOf(record), at, bytes: end - at })
+    if (!KEPT.includes(type)) continue
+    const file = record.text(FILES)
+    if (!files.has(file)) await out.add(bytesField(type, record.bytes(type)))
+    if (file !== '') files.add(file)
   }
   places.sort((a, b) => a.step - b.step)
   const sorted: Sorted = { newest: new Map(), downsampled: 0 }
@@ -73,7 +73,7 @@ export async function rewriteHistory(
 }
 
 function joined(parts: readonly Buffer[]): Step {
-  const records = parts.map((part) => stepRecordOf(itemsOf(part, 1)))
+  const records = parts.map((part) => stepRecordOf(itemsOf(parseMessage(part), 1)))
   const step = newStep(records[0]!)
   for (const { values } of records) for (const [name, value] of values) addValue(step, name, value)
   return step
@@ -89,38 +89,22 @@ function recordOf(held: Step, sync: StepSync, newest: Map<string, Newest>): Uint
   return historyRecord(step, Array.from(line, ([name, json]) => item(name, json)))
 }
 
-/** By step, the items of each record that it has. */
+/** By step, the content of each history record that it has. */
 async function stepsOf(
   records: AsyncIterable<LogRecord>, last: number, low: number, high: number,
 ): Promise<Map<number, Buffer[]>> {
   const steps = new Map<number, Buffer[]>()
   for await (const { data, at } of records) {
     if (at > last) break
-    const fields = new Fields(data)
-    while (fields.next()) {
-      if (fields.number !== HISTORY) continue
-      const step = stepOf(data, fields)
-      if (step < low || step > high) continue
-      const history = data.subarray(fields.from, fields.to)
-      const head = new Fields(history)
-      head.next()
-      const items = history.subarray(head.to)
-      const parts = steps.get(step)
-      if (parts === undefined) steps.set(step, [items])
-      else parts.push(items)
-    }
+    const record = parseMessage(data)
+    if (record.firstField !== HISTORY) continue
+    const step = stepOf(record)
+    if (step < low || step > high) continue
+    const parts = steps.get(step)
+    if (parts === undefined) steps.set(step, [record.bytes(HISTORY)])
+    else parts.push(record.bytes(HISTORY))
   }
   return steps
 }
 
-/** Of a history record whose content is there: the number in its first field. */
-function stepOf(data: Buffer, { from, to }: Fields): number {
-  const head = new Fields(data.subarray(from, to))
-  head.next()
-  let [step, unit] = [0, 1]
-  for (let at = from + head.from + 1; at < from + head.to; at++) {
-    step += (data[at]! & 127) * unit
-    unit *= 128
-  }
-  return step
-}
+const stepOf = (record: Message): number => record.message(HISTORY).message(2).number(1)

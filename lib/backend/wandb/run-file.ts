@@ -5,10 +5,11 @@ import { Mutex } from 'async-mutex'
 import { messageOf } from '../../base/errors.ts'
 import { WANDB_READ_BYTES, WANDB_TAIL_BYTES } from './limits.ts'
 import { syncNames } from '../append-file.ts'
+import { Message } from '../core-proto-read.ts'
 import type { Cursor, Outcome } from '../port.ts'
 import { unpacked } from './core-batches.ts'
 import { framed, LOG_HEAD, LogReader, type LogRecord } from './core-log.ts'
-import { Fields, MARK, marked, nothingRecord } from './core-records.ts'
+import { MARK, marked, nothingRecord } from './core-records.ts'
 
 /** What the last record of each batch says beside its content. */
 interface Mark {
@@ -330,10 +331,8 @@ async function lastMark(file: FileHandle, size: number): Promise<{ mark: Mark; e
 
 function markOf(data: Buffer): Mark | null {
   try {
-    const fields = new Fields(data)
-    while (fields.next()) {
-      if (fields.number === MARK) return JSON.parse(data.toString('utf8', fields.from, fields.to)) as Mark
-    }
+    const record = new Message(data)
+    if (record.has(MARK)) return JSON.parse(record.text(MARK)) as Mark
   } catch {
     // Whole, and yet no record of ours.
   }

@@ -1,5 +1,6 @@
 /** Reads back the records of a run file (../core-records.ts), for live delivery. Pure. */
-import { Fields, FILES, FOOTER, HISTORY, METRIC, OUTPUT, OWN, STATS, SUMMARY } from '../core-records.ts'
+import { Message } from '../../core-proto-read.ts'
+import { FILES, FOOTER, HISTORY, METRIC, OUTPUT, OWN, STATS, SUMMARY } from '../core-records.ts'
 import type { Release } from './core-release.ts'
 
 export interface Item {
@@ -23,53 +24,31 @@ export type FileRecord =
 export const objectText = (values: Iterable<readonly [name: string, json: string]>): string =>
   `{${Array.from(values, ([name, json]) => `${JSON.stringify(name)}:${json}`).join(',')}}`
 
-function* fieldsOf(data: Buffer, number: number): Generator<Buffer, undefined> {
-  for (const fields = new Fields(data); fields.next();) {
-    if (fields.number === number) yield data.subarray(fields.from, fields.to)
-  }
-}
+/** Without the limit on fields that imported files have: one step can have more items than that. */
+export const parseMessage = (data: Buffer): Message => new Message(data, 0, data.length, Infinity)
 
-const firstOf = (data: Buffer, number: number): Buffer =>
-  fieldsOf(data, number).next().value ?? Buffer.alloc(0)
-
-const textOf = (data: Buffer, number: number): string => firstOf(data, number).toString()
-
-function itemOf(data: Buffer): Item {
-  const item: Item = { name: '', json: '' }
-  for (const fields = new Fields(data); fields.next();) {
-    const text = data.toString('utf8', fields.from, fields.to)
-    if (fields.number === 1) item.name = text
-    else if (fields.number === OWN) item.row = { points: Number(text.slice(1)) }
-    else item.json = text
-  }
+function itemOf(fields: Message): Item {
+  const item: Item = { name: fields.text(1), json: fields.text(16) }
+  if (fields.has(OWN)) item.row = { points: Number(fields.text(OWN).slice(1)) }
   return item
 }
 
-export const itemsOf = (data: Buffer, number: number): Item[] => Array.from(fieldsOf(data, number), itemOf)
+export const itemsOf = (content: Message, field: number): Item[] => [...content.messages(field)].map(itemOf)
 
-/** A record's timestamp in ms. It has two varint fields: seconds, then nanoseconds. */
-function timeOf(content: Buffer): number {
-  const numbers: number[] = []
-  let [value, unit] = [0, 1]
-  for (const byte of firstOf(content, 2)) {
-    value += (byte & 127) * unit
-    unit *= 128
-    if (byte >= 128) continue
-    numbers.push(value)
-    ;[value, unit] = [0, 1]
-  }
-  const [, seconds = 0, , nanoseconds = 0] = numbers
-  return seconds * 1000 + nanoseconds / 1e6
+/** A record's timestamp in ms. */
+function timeOf(content: Message): number {
+  const timestamp = content.message(2)
+  return timestamp.number(1) * 1000 + timestamp.number(2) / 1e6
 }
 
-function consoleLines(content: Buffer): string[] {
-  const isStderr = content[1] === 0
+function consoleLines(content: Message): string[] {
+  const isStderr = content.number(1) === 0
   const prefix = `${isStderr ? 'ERROR ' : ''}${new Date(timeOf(content)).toISOString().slice(0, -1)}000`
-  const lines = textOf(content, 3).replace(/\n$/, '').split('\n')
+  const lines = content.text(3).replace(/\n$/, '').split('\n')
   return lines.map((line) => `${prefix} ${line}`)
 }
 
-function eventLine(content: Buffer, startedAt: number): string {
+function eventLine(content: Message, startedAt: number): string {
   const at = timeOf(content)
   return objectText([
     ['_wandb', 'true'],
@@ -79,8 +58,8 @@ function eventLine(content: Buffer, startedAt: number): string {
   ])
 }
 
-function frontierOf(content: Buffer): FileRecord {
-  const text = textOf(content, OWN)
+function frontierOf(content: Message): FileRecord {
+  const text = content.text(OWN)
   if (text === '') return { is: 'other' }
   const stored = JSON.parse(text) as Omit<Release, 'step'> & { step: number | null }
   return { is: 'frontier', frontier: { ...stored, step: stored.step ?? Infinity } }
@@ -88,24 +67,23 @@ function frontierOf(content: Buffer): FileRecord {
 
 /** @param startedAt When the run began, in ms since the epoch. */
 export function readRecord(record: Uint8Array, startedAt: number): FileRecord {
-  const fields = new Fields(record)
-  fields.next()
-  const content = Buffer.from(record.buffer, record.byteOffset + fields.from, fields.to - fields.from)
-  switch (fields.number) {
+  const fields = parseMessage(Buffer.from(record.buffer, record.byteOffset, record.length))
+  const content = (): Message => fields.message(fields.firstField)
+  switch (fields.firstField) {
     case HISTORY:
-      return { is: 'history', items: itemsOf(content, 1) }
+      return { is: 'history', items: itemsOf(content(), 1) }
     case FOOTER:
-      return frontierOf(content)
+      return frontierOf(content())
     case METRIC:
-      return { is: 'axis', name: textOf(content, 1), axis: textOf(content, 4) }
+      return { is: 'axis', name: content().text(1), axis: content().text(4) }
     case OUTPUT:
-      return { is: 'console', lines: consoleLines(content) }
+      return { is: 'console', lines: consoleLines(content()) }
     case STATS:
-      return { is: 'events', lines: [eventLine(content, startedAt)] }
+      return { is: 'events', lines: [eventLine(content(), startedAt)] }
     case FILES:
-      return { is: 'file', name: textOf(firstOf(content, 1), 1) }
+      return { is: 'file', name: content().message(1).text(1) }
     case SUMMARY:
-      return { is: itemsOf(content, 1).some(({ name }) => name === '_wandb') ? 'closing' : 'other' }
+      return { is: itemsOf(content(), 1).some(({ name }) => name === '_wandb') ? 'closing' : 'other' }
     default:
       return { is: 'other' }
   }
