@@ -25,22 +25,37 @@ export function csvCell(value: unknown): string {
   return /[",\r\n]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe
 }
 
-/** Quotes that do not enclose a whole cell are text, so that no row of a hand-written file is lost. */
-const cellsOf = (delimiter: Delimiter): RegExp =>
-  new RegExp(`(?:"([^"]*(?:""[^"]*)*)"|([^${delimiter}\\r\\n]*))(${delimiter}|\\r\\n?|\\n|$)`, 'gy')
-
 export type Delimiter = ',' | ';' | '\t'
 
-/** The first rows, less the apostrophes that keep formulas text. A line that has no end is left out. */
+/**
+ * Splits CSV into rows. A blank line has no cells, and a line that has no end is left out. Quotes that do not
+ * enclose a whole cell are text, so that no row of a hand-written file is lost.
+ * @param readUnquoted Converts or refuses a cell that is not enclosed in quotes and begins at `offset`.
+ */
+export function* parseCsv(
+  text: string, delimiter: Delimiter, readUnquoted = (cell: string, _offset: number): string => cell,
+): Generator<string[]> {
+  const cells = new RegExp(
+    `(?:"([^"]*(?:""[^"]*)*)"|([^${delimiter}\\r\\n]*))(${delimiter}|\\r\\n?|\\n|$)`, 'gy')
+  let row: string[] = []
+  for (const { 0: all, 1: quoted, 2: plain = '', 3: end, index } of text.matchAll(cells)) {
+    const isBlankLine = row.length === 0 && all === end && end !== delimiter
+    if (!isBlankLine) row.push(quoted?.replaceAll('""', '"') ?? readUnquoted(plain, index))
+    if (end === '') return
+    if (end === delimiter) continue
+    yield row
+    row = []
+  }
+}
+
+const withoutApostrophe = (cell: string): string =>
+  cell.startsWith("'") && FORMULA.test(cell) ? cell.slice(1) : cell
+
+/** The first rows, less the apostrophes that keep formulas text. A blank line is one empty cell. */
 export function csvRows(text: string, most: number, delimiter: Delimiter = ','): string[][] {
   const rows: string[][] = []
-  let row: string[] = []
-  for (const [, quoted, plain = '', end] of text.matchAll(cellsOf(delimiter))) {
-    const cell = quoted?.replaceAll('""', '"') ?? plain
-    row.push(cell.startsWith("'") && FORMULA.test(cell) ? cell.slice(1) : cell)
-    if (end === delimiter) continue
-    if (end === '' || rows.push(row) === most) break
-    row = []
+  for (const row of parseCsv(text, delimiter)) {
+    if (rows.push(row.length === 0 ? [''] : row.map(withoutApostrophe)) === most) break
   }
   return rows
 }

@@ -4,7 +4,7 @@ import { closeSync, fstatSync, readFileSync } from 'node:fs'
 import { extname } from 'node:path'
 import { openPlain } from '../../base/files.ts'
 import { ASSET_BYTES_MAX } from '../../artifact/limits.ts'
-import { csvLine, delimiterOf } from '../../record/csv.ts'
+import { csvLine, delimiterOf, parseCsv, type Delimiter } from '../../record/csv.ts'
 import { decodeText } from '../../record/decode.ts'
 import { plain } from '../values/plain.ts'
 import type { TableSource } from '../types.ts'
@@ -13,7 +13,7 @@ import { withHome } from '../../base/home.ts'
 type Columns = readonly string[] | undefined
 interface Table { header: Columns; rows: unknown[][] }
 
-const DELIMITERS: Readonly<Record<string, string>> = { '.csv': ',', '.tsv': '\t' }
+const DELIMITERS: Readonly<Record<string, Delimiter>> = { '.csv': ',', '.tsv': '\t' }
 
 const DECIMAL = /^([-+]?\d+(,\d+)?(e[-+]?\d+)?|nan|)$/i
 /** The delimiter is found in this much of a file. */
@@ -84,7 +84,8 @@ function readFile(path: string): string[][] {
     if (fstatSync(file).size > ASSET_BYTES_MAX) throw new Error(refusal)
     const text = decodeText(readFileSync(file))
     const [hint = '', named] = /^sep=([,;\t])\r?\n/.exec(text) ?? []
-    const found = named ?? (delimiter === ',' ? delimiterOf(`${text.slice(0, SAMPLE_CHARS)}\n`) : delimiter)
+    const found = named as Delimiter | undefined
+      ?? (delimiter === ',' ? delimiterOf(`${text.slice(0, SAMPLE_CHARS)}\n`) : delimiter)
     const rows = readCsv(text.slice(hint.length), found)
     return found === ';' ? withDecimalPoints(rows) : rows
   } finally {
@@ -100,25 +101,13 @@ function withDecimalPoints(rows: string[][]): string[][] {
     row.map((cell, at) => isText.has(at) || !DECIMAL.test(cell) ? cell : cell.replace(',', '.')))
 }
 
-function readCsv(text: string, delimiter: string): string[][] {
-  const pattern = new RegExp(
-    `(?:"([^"]*(?:""[^"]*)*)"|(?!")([^${delimiter}\\r\\n]*))(${delimiter}|\\r\\n?|\\n|$)`, 'y')
-  const rows: string[][] = []
-  let row: string[] = []
-  while (pattern.lastIndex < text.length || row.length > 0) {
-    const at = pattern.lastIndex
-    const match = pattern.exec(text)
-    if (match === null) {
-      throw new Error(`line ${text.slice(0, at).split('\n').length} of the file has unbalanced quotes`)
-    }
-    const [, quoted, cell = '', end] = match
-    if (row.length === 0 && quoted === undefined && cell === '' && end !== delimiter) continue
-    row.push(quoted?.replaceAll('""', '"') ?? (cell === '-inf' ? '-Infinity' : cell))
-    if (end === delimiter) continue
-    rows.push(row)
-    row = []
-  }
-  return rows
+/** Refuses unbalanced quotes, because the file's rows would be stored split in the wrong places. */
+function readCsv(text: string, delimiter: Delimiter): string[][] {
+  const rows = parseCsv(`${text}\n`, delimiter, (cell, offset) => {
+    if (!cell.startsWith('"')) return cell === '-inf' ? '-Infinity' : cell
+    throw new Error(`line ${text.slice(0, offset).split('\n').length} of the file has unbalanced quotes`)
+  })
+  return [...rows].filter((row) => row.length > 0)
 }
 
 /** A nested value becomes JSON, and a date ISO 8601. */
