@@ -12,14 +12,19 @@ export const previewText = (bytes: Uint8Array): string => decode(bytes, false)
  *   the text, which may be a key.
  */
 export function decodeText(bytes: Uint8Array): string {
-  let text: string
-  try {
-    text = decode(bytes, true)
-  } catch {
-    const [before = ''] = previewText(bytes).split('\ufffd', 1)
-    const line = before.split(/\r\n|[\r\n]/).length
-    throw new Error(`line ${line} is not valid UTF-8; it may use another encoding, such as Windows-1252`)
+  const text = previewText(bytes)
+  if (text.includes('\0')) {
+    throw new Error('it contains NUL bytes, so it is binary, UTF-32, or UTF-16 without a byte order mark')
   }
-  if (!text.includes('\0')) return text
-  throw new Error('it contains NUL bytes, so it is binary, UTF-32, or UTF-16 without a byte order mark')
+  try {
+    // A valid file can also contain U+FFFD.
+    return text.includes('\ufffd') ? decode(bytes, true) : text
+  } catch {
+    const [before = ''] = text.split('\ufffd', 1)
+    const line = before.split(/\r\n|[\r\n]/).length
+    const problem = getBOMEncoding(bytes)?.startsWith('utf-16')
+      ? 'UTF-16; the file may be truncated or damaged'
+      : 'UTF-8; it may use another encoding, such as Windows-1252'
+    throw new Error(`line ${line} is not valid ${problem}`)
+  }
 }

@@ -134,6 +134,8 @@ class Tables(unittest.TestCase):
             for encoding in ("utf-8", "utf-8-sig", "utf-16"):
                 self.assertEqual(read('é,b\r\n"x,""",=1\r\n'.encode(encoding)), ["é,b", '"x,""",\'=1'])
             self.assertRaisesRegex(ValueError, "UTF-8", read, "é".encode("latin-1"))
+            self.assertRaisesRegex(ValueError, "not valid UTF-16.*truncated", read, "a".encode("utf-16")[:-1])
+            self.assertRaisesRegex(ValueError, "NUL bytes", read, b"a,b\n\0")
             self.assertRaisesRegex(ValueError, "line 2", read, b'a\n"b')
 
     def test_refusals(self):

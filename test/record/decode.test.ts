@@ -12,6 +12,10 @@ describe('a text is the same', () => {
     ['in big-endian UTF-16', swapped(`\ufeff${TEXT}`)],
   ])('%s', (_, bytes) => { expect(decodeText(bytes)).toBe(TEXT) })
 
+  test('also when it contains U+FFFD', () => {
+    expect(decodeText(Buffer.from('a\ufffd'))).toBe('a\ufffd')
+  })
+
   test('also when it is empty, or one letter', () => {
     expect(['', 'x'].map((text) => decodeText(Buffer.from(text)))).toEqual(['', 'x'])
   })
@@ -24,8 +28,10 @@ describe('what cannot be known is refused by name, with its line and without a w
     [
       'half a character',
       Buffer.concat([Buffer.from('\ufeffab', 'utf16le'), Buffer.from('x')]),
-      'line 1 is not valid',
+      'line 1 is not valid UTF-16; the file may be truncated',
     ],
+    ['half a surrogate pair', swapped('\ufeffab\n\ud83d'), 'line 2 is not valid UTF-16'],
+    ['UTF-16 with an umlaut but no mark', Buffer.from(TEXT, 'utf16le'), 'UTF-16 without a byte order mark'],
     ['UTF-16 without its mark', Buffer.from('{}', 'utf16le'), 'UTF-16 without a byte order mark'],
     ['zero bytes', Buffer.from('ab\0\0'), 'NUL bytes'],
   ])('%s', (_, bytes, why) => {

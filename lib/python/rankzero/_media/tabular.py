@@ -209,11 +209,12 @@ def _with_decimal_points(rows: list[list[str]]) -> list[list[str]]:
 def _decode(content: bytes) -> str:
     try:
         text = decode_file(content)
-        if "\0" not in text:
-            return text
-    except UnicodeDecodeError:
-        pass
-    raise ValueError("the file is neither UTF-8 nor UTF-16 with a byte order mark: save it as UTF-8")
+    except UnicodeDecodeError as error:
+        problem = "is not valid %s (%s)" % (error.encoding.upper(), error.reason)
+        raise ValueError("the file %s: save it as UTF-8" % problem) from None
+    if "\0" in text:
+        raise ValueError("the file contains NUL bytes, so it is not text: save it as UTF-8")
+    return text
 
 
 def _read_csv(text: str, delimiter: str) -> Iterable[list[str]]:
