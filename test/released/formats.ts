@@ -39,6 +39,7 @@ export function* formatsIn(dir: string): Generator<string> {
     if (file.endsWith('/registry.sqlite'))
       yield `artifact registry ${bytes.readUInt32BE(SQLITE_USER_VERSION_AT)}`
     if (file.includes('/.heads/')) yield `bucket ${/"format":(\d+)/.exec(text)?.[1]}`
+    if (/\/wandb\/.*\/position\.json$/.test(file)) yield `W&B position ${/"format":(\d+)/.exec(text)?.[1]}`
     for (const [format, name, marker] of MARKERS) if (name.test(file) && marker.test(text)) yield format
   }
 }

@@ -11,9 +11,17 @@ import { ROOT } from '../setup/tiers.js'
 import { S3Proxy } from '../trackers/s3-proxy.ts'
 import { S3Server } from '../trackers/s3-server.ts'
 import { openBrowser } from '../ui/browser.ts'
+import { FakeWandb } from '../wandb/server.js'
 import { foreignPathsIn, textsIn } from './texts.ts'
 import { openDashboard, outlineOf } from './dashboard.ts'
-import { releases, type Expected, type Outputs, type Recorded, type Release } from './releases.ts'
+import {
+  releases,
+  type Expected,
+  type Outputs,
+  type Recorded,
+  type Release,
+  type WandbRun,
+} from './releases.ts'
 import { BUCKET, filesIn, job, Sandbox, type Env } from './sandbox.ts'
 
 /** Only the packages are this checkout's. */
@@ -41,6 +49,7 @@ async function record(commit: string): Promise<void> {
     }
     const recorder = new Recorder(release, sandbox, fixture)
     const expected = await recorder.directory()
+    if (release.since('W&B position 1')) expected.wandb = await recorder.wandb()
     if (release.since('bucket 1')) expected.bucket = await recorder.bucket(await server.start())
     writeFileSync(join(fixture, 'expected.json'), JSON.stringify(expected))
     assertNeutral(fixture)
@@ -58,8 +67,12 @@ function assertNeutral(fixture: string): void {
   assert.deepEqual(foreignPathsIn(texts), [])
   // Delimited, because a short name occurs in binary data by chance.
   const names = [hostname(), userInfo().username].flatMap((name) => [`"${name}"`, ` ${name} `])
-  for (const word of [ROOT, homedir(), `${userInfo().username}@`, ...names]) {
-    for (const [file, text] of texts) assert(!text.includes(word), `${file} contains ${word}`)
+  for (const [file, text] of texts) {
+    // W&B's metadata has a key `root`, which is no user name.
+    const values = file.endsWith('/wandb-metadata.json') ? text.replace('"root":', '') : text
+    for (const word of [ROOT, homedir(), `${userInfo().username}@`, ...names]) {
+      assert(!values.includes(word), `${file} contains ${word}`)
+    }
   }
 }
 
@@ -121,6 +134,32 @@ class Recorder {
     const stored = await this.#read(this.#commandsFor(run), reader)
     await sandbox.run(`sync ${run}`, reader)
     return { run, stored, synced: await this.#read([`export ${run} --points`], reader) }
+  }
+
+  /** Leaves a run of which W&B has confirmed some steps, stored more without a response, and lacks the rest. */
+  async wandb(): Promise<WandbRun> {
+    const sandbox = this.#sandbox
+    const server = await FakeWandb.start()
+    const waitForSteps = async (marker: string, isStored: boolean): Promise<void> => {
+      const count = (): number => server.runs[0]?.history.length ?? 0
+      const before = count()
+      await until(`${marker} steps in W&B`, WAIT_MS, () => count() > before)
+      server.fault = () => ({ status: 503, isStored })
+      writeFileSync(sandbox.path(marker), '')
+    }
+    try {
+      const flags = '--dir tracked --key main --nproc 2 --backend wandb --exit-timeout 5'
+      const { ended } = sandbox.start(job(flags, 'outage'), server.env)
+      await waitForSteps('confirmed', true)
+      await waitForSteps('unconfirmed', false)
+      const { code, stderr } = await ended
+      assert.equal(code, 0, stderr)
+      this.#keep(/^tracked$/)
+      const { project, name, facts, lines } = server.run
+      return { project, name, facts, lines }
+    } finally {
+      server.close()
+    }
   }
 
   /** A run of two ranks that was resumed from a checkpoint and then edited. Resolves to its ID. */

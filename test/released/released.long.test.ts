@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Browser } from 'playwright-core'
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest'
@@ -22,6 +22,8 @@ import { decodeTable, linesOf, range } from '../bucket/kit.ts'
 import { currentTier, ROOT } from '../setup/tiers.js'
 import { S3Server } from '../trackers/s3-server.ts'
 import { openBrowser } from '../ui/browser.ts'
+import { chartOf } from '../wandb/curves.ts'
+import { FakeRun, FakeWandb } from '../wandb/server.js'
 import { openDashboard, outlineOf } from './dashboard.ts'
 import { formatsIn } from './formats.ts'
 import {
@@ -38,6 +40,8 @@ import { foreignPathsIn, textsIn } from './texts.ts'
 const ASSET = 'an asset'
 /** The merged `loss` that train.py logs before its checkpoint. */
 const CHECKPOINT_LOSS = [100.5, 101.5, 102.5, 103.5, 104.5, 105.5]
+/** The steps that the task `outage` of train.py logs. */
+const OUTAGE_STEPS = 12
 const LIST_VERSIONS = 'artifacts list net --json'
 
 function unpack({ fixture }: Release): Expected & { sandbox: Sandbox } {
@@ -245,6 +249,59 @@ describe('a runs directory', () => {
       expect(await weightsOf(sandbox, 'best')).toBe('weights 1')
     },
   )
+})
+
+/** Starts a W&B server with the lines that the release has sent. */
+async function serveWandb(release: Release): Promise<{ sandbox: Sandbox; stored: FakeRun; env: Env }> {
+  const { sandbox, wandb } = unpack(release)
+  assert(wandb)
+  const server = await FakeWandb.start()
+  onTestFinished(() => server.close())
+  const stored = Object.assign(new FakeRun(wandb.project, wandb.name), wandb)
+  server.runs.push(stored)
+  expect(stored.history.length).toBeGreaterThan(0)
+  expect(stored.history.length).toBeLessThan(OUTAGE_STEPS)
+  return { sandbox, stored, env: { ...server.env, RANKZERO_DIR: '/srv/tracked' } }
+}
+
+async function expectDelivered(sandbox: Sandbox, stored: FakeRun, env: Env): Promise<void> {
+  expect(stored).toMatchObject({ violations: [], exitcode: 0 })
+  expect(await sandbox.json('audit main --json', env)).toMatchObject([{ balanced: true, complete: true }])
+}
+
+describe.each(releasesWith('W&B position 1'))('a run that $commit has sent to W&B in part', (release) => {
+  const RESUME = '--nproc 2 --exit-timeout 120 --key main --resume must --backend wandb'
+  const logged = (steps: number): object[] =>
+    range(steps).map((step) => ({ _step: step, loss: 100.5 + step }))
+
+  it('gets each remaining step once from sync', async () => {
+    const { sandbox, stored, env } = await serveWandb(release)
+    await sandbox.run('sync main', env)
+    expect(stored.history).toMatchObject(logged(OUTAGE_STEPS))
+    await expectDelivered(sandbox, stored, env)
+  })
+
+  it('gets each remaining and new step once from a resume', async () => {
+    const { sandbox, stored, env } = await serveWandb(release)
+    const call = `run.log({"loss": ${100 + OUTAGE_STEPS} + run.rank}, step=${OUTAGE_STEPS})`
+    writeFileSync(sandbox.path('next.py'), `import rankzero\nrun = rankzero.init()\n${call}\nrun.end()\n`)
+    await sandbox.run(`run ${RESUME} -- python3 next.py`, env)
+    expect(stored.history).toMatchObject(logged(OUTAGE_STEPS + 1))
+    await expectDelivered(sandbox, stored, env)
+  })
+
+  it('has every step on its chart after a rewind', async () => {
+    const { sandbox, stored, env } = await serveWandb(release)
+    await sandbox.run(job(RESUME, 'resume no-state 2 14'), env)
+    const retrained = range(14)
+      .map((step) => 200.5 + step)
+      .slice(CHECKPOINT_LOSS.length)
+    expect(chartOf(stored, 'loss')).toEqual(Object.fromEntries([...CHECKPOINT_LOSS, ...retrained].entries()))
+    // Retrained steps need an x axis that the release's lines lack, so the history is sent once more.
+    const first = range(OUTAGE_STEPS).map((step) => 100.5 + step)
+    expect(stored.history.map(({ loss }) => loss).filter((loss) => loss < 200)).toEqual([...first, ...first])
+    await expectDelivered(sandbox, stored, env)
+  })
 })
 
 async function serveBucket(

@@ -1,5 +1,6 @@
 /** The releases that have a fixture, and what a fixture stores besides their data. */
 import { join } from 'node:path'
+import type { FakeRun } from '../wandb/server.js'
 
 /** Oldest first, with the formats that each introduced. */
 const RELEASES = {
@@ -12,6 +13,7 @@ const RELEASES = {
   '415cf771': ['call results', 'stops', 'Comet passes'],
   d6c9f690: ['standby journals'],
   '766f2026': ['Comet labels'],
+  '06640289': ['Comet labels', 'W&B position 1'],
 } as const
 
 export type Format = (typeof RELEASES)[keyof typeof RELEASES][number]
@@ -44,10 +46,14 @@ export interface Recorded {
   synced: Outputs
 }
 
+/** What the fake W&B server had of a run when the release gave up on it. */
+export type WandbRun = Pick<FakeRun, 'project' | 'name' | 'facts' | 'lines'>
+
 /** The contents of `expected.json`. */
 export interface Expected {
   directory: Recorded
   bucket?: Recorded
+  wandb?: WandbRun
   /** The headings, texts and charts that the dashboard showed, by link. */
   dashboard?: Record<string, string[]>
 }

@@ -87,7 +87,8 @@ export class Sandbox {
   /** @param command The arguments of `rankzero`, separated by spaces. */
   start(command: string, env: Env = {}): Started {
     // The port that an interrupted run has stored may be in use on this machine.
-    const network = command.startsWith('ui ') || 'AWS_ENDPOINT_URL_S3' in env ? [] : ['--net']
+    const hasServer = 'AWS_ENDPOINT_URL_S3' in env || 'WANDB_BASE_URL' in env
+    const network = command.startsWith('ui ') || hasServer ? [] : ['--net']
     const unshare = ['unshare', ...network, '--uts', '--pid', '--kill-child', '--mount-proc']
     const shell = ['sh', '-c', ENTER, 'sh', this.#build, process.execPath, network.join()]
     const started = begin([...unshare, ...shell, ...command.split(' ')], {

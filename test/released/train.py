@@ -100,11 +100,21 @@ def stopped() -> None:
     wait_for(run.should_stop)
 
 
+def outage() -> None:
+    """Logs 12 steps in three parts, between which the recorder breaks the tracker's server."""
+    log(1, range(4))
+    wait_for(Path("confirmed").exists)
+    log(1, range(4, 8))
+    wait_for(Path("unconfirmed").exists)
+    log(1, range(8, 12))
+
+
 TASKS: dict[str, Callable[..., None]] = {
     "first": first,
     "resume": resume,
     "interrupted": interrupted,
     "stopped": stopped,
+    "outage": outage,
     "evaluate": lambda: run.log({"score": 0.75}, step=3),
     "upload": lambda: save(4, "late"),
 }
