@@ -187,7 +187,9 @@ export class Shift {
     })
     this.#artifacts = new Artifacts({ dir, node, notes, storer, fileSender })
     const warn = (line: string): void => this.#warn(line, true)
-    this.#seeker = new Seeker({ get meeting() { return head() }, dir, lockDir, node, secretFile, notes, warn })
+    this.#seeker = new Seeker({
+      get meeting() { return head() }, dir, lockDir, node, secretFile, notes, warn,
+    })
     const seeker = this.#seeker
     this.#uplink = new Uplink({
       get meeting() { return head() }, get run() { return seeker.joins ?? run }, seeker, feeds, notes, probes,

@@ -265,7 +265,8 @@ export class Outboxes {
   /** Only runs that have counts, points, assets or versions pay for a sender of them. */
   private lookForRareStreams(): void {
     this.uploadBacklog()
-    const { runMetadata: { hasCounts, assetCount }, artifacts: { complete }, rowlessPoints } = this.options.state
+    const { state } = this.options
+    const { runMetadata: { hasCounts, assetCount }, artifacts: { complete }, rowlessPoints } = state
     for (const backend of this.backends) {
       if (hasCounts) this.addSender(backend, 'counts', backend.counts, readCounts)
       if (rowlessPoints > 0) this.addSender(backend, 'points', backend.points, readCometPoints, pointFigures)

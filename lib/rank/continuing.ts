@@ -115,7 +115,7 @@ const ofOtherRuns = (all: readonly Launch[], own: Launch, mine: RunClaim): RunCl
 
 /** A trainer's `fit()` from a checkpoint is a resume option too. */
 export const hasResumeOption = ({ kind, program }: RunClaim): boolean =>
-  kind === 'continuation' || program.hasResumeOption === true
+  kind === 'continuation' || program.hasResumeOption
 
 /** If the run began with a resume option, that may name the checkpoint that it fine-tunes. */
 function addsResumeOption(history: History, mine: RunClaim): boolean {

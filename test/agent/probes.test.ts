@@ -168,7 +168,7 @@ test('sends the identity until it is confirmed, and again after a change, a reco
   expect(changed.identity.rank).toBe(3)
   probes.replied([{ id, checked: 0, revision }])
   expect(isCompact()).toBe(false)
-  const confirmChange = (): void => probes.replied([{ id, checked: 0, revision: changed.revision! }])
+  const confirmChange = (): void => probes.replied([{ id, checked: 0, revision: changed.revision }])
   confirmChange()
   expect(isCompact()).toBe(true)
 

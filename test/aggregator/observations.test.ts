@@ -70,7 +70,7 @@ test('observations that arrive are decoded exactly, whichever heartbeats and rep
       if (Array.isArray(sent)) {
         compact++
         expect(decoder!.decode(sent)).toEqual(observation)
-      } else decoder = new ObservationDecoder(sent.revision!, sent)
+      } else decoder = new ObservationDecoder(sent.revision, sent)
       if (lost === 'nothing') encoder.confirm(decoder!.revision)
     }
   })

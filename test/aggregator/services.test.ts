@@ -1,4 +1,5 @@
 /** How the services of a live aggregator are connected. */
+import { crc32 } from 'node:zlib'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import * as services from '../../lib/aggregator/services.ts'
 import { readStatus } from '../../lib/ledger/run-directory.ts'
@@ -31,6 +32,17 @@ it.each(['local', 'network'])('closes rows on a %s disk before the run ends', as
   await expect
     .poll(() => [...ledger.entries()].map((one) => one.type === 'note' && one.kind))
     .toContain('seal')
+})
+
+it('refuses an agent of another release, and warns once', async () => {
+  const { intake, parts, clock } = await liveRun()
+  const frame = Buffer.from(encodeFrame('BEAT', 0, { sentAt: clock(), instances: [] }))
+  frame[0] = 1
+  frame.writeUInt32LE(crc32(frame.subarray(0, -4)), frame.length - 4)
+  const replies: string[] = []
+  for (let i = 0; i < 2; i++) intake.take(frame, clock(), (type) => replies.push(type))
+  expect(replies).toEqual(['REFUSE', 'REFUSE'])
+  expect(parts.notices).toMatchObject([{ line: expect.stringMatching(/mixes releases .* rankzero sync$/) }])
 })
 
 it.each([true, false])('answers the probes in a heartbeat only with diagnosis (%s)', async (diagnosis) => {

@@ -111,7 +111,7 @@ const NAMED: Record<string, string[]> = {
   JAX_COORDINATOR_ADDRESS: ['h1:29500', 'localhost:1', '[::1]:1', 'h1', ''],
   RANKZERO_RUN: ['r1', ''], RANKZERO_MEETING: ['0123456789abcdef0123456789abcdef', 'short'],
   RANKZERO_HEAD: ['h:1', 'h', 'h:0', '[::1]:5', 'fe80::1', 'a b', ' h '],
-  RANKZERO_OWNER: ['50:0:2:0:ffff:i:j:n:/d', '100:1:4:1:ee:i:j::/a:b', '50:4:4:0:x:i:j:n:/d', '50:0:2:0:x', ''],
+  RANKZERO_OWNER: ['50:0:2:0:ffff:i:j:n:/d', '100:1:4:1:ee:i:j::/a:b', '50:4:4:0:x::::/d', '50:0:2:0:x', ''],
 }
 const NAMES = ['bash', 'mpirun', 'pt_elastic', 'node', 'sshd', 'tmux: server', 'slurmstepd', 'env', 'python']
 const SETS = [

@@ -136,7 +136,7 @@ class Recorder {
     return { run, stored, synced: await this.#read([`export ${run} --points`], reader) }
   }
 
-  /** Leaves a run of which W&B has confirmed some steps, stored more without a response, and lacks the rest. */
+  /** Leaves a run of which W&B has confirmed some steps, stored more unconfirmed, and lacks the rest. */
   async wandb(): Promise<WandbRun> {
     const sandbox = this.#sandbox
     const server = await FakeWandb.start()

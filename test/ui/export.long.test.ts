@@ -210,7 +210,9 @@ it('shows the best value of a declared metric in the run table, and the last of 
 
 it('has no point on the time axis while the job was down', async () => {
   const { page, link } = viewer
-  const { runs } = (await (await page.request.get(new URL('api/run-changes', link).href)).json()) as RunsAnswer
+  const { runs } = (await (
+    await page.request.get(new URL('api/run-changes', link).href)
+  ).json()) as RunsAnswer
   const restartedAt = runs.find(({ id }) => id === long)!.restarts![0]!.at
   const body = await (await page.request.get(new URL(`api/series?run=${long}&metric=loss`, link).href)).body()
   const { step, time } = decodeSeries(new Uint8Array(body).buffer).series[0]!.columns

@@ -86,7 +86,9 @@ it('does not reveal without the token whether a run exists', async () => {
 
 it('edits and deletes behind a proxy, and other servers see it', async () => {
   const changes = async (since: number) =>
-    JSON.parse((await ask(readOnly, `/api/run-changes?since=${since}`, cookieOf(readOnly))).text) as RunsAnswer
+    JSON.parse(
+      (await ask(readOnly, `/api/run-changes?since=${since}`, cookieOf(readOnly))).text,
+    ) as RunsAnswer
   await expect.poll(async () => (await changes(0)).runs.length, { timeout: 60_000 }).toBe(1)
   const known = await changes(0)
   const proxied = { ...cookieOf(open), origin: 'http://hub.example', 'x-forwarded-host': 'hub.example' }

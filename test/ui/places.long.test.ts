@@ -123,7 +123,8 @@ test('without a token only known names of this host are answered', async () => {
   const { server, link } = await serve(place, '--no-token', '--allow-host', 'node17')
   const statusFor = (host: string): Promise<number> =>
     new Promise((done, fail) => {
-      request({ host: 'localhost', port: link.port, path: '/api/run-changes', headers: { host } }, (answer) => {
+      const path = '/api/run-changes'
+      request({ host: 'localhost', port: link.port, path, headers: { host } }, (answer) => {
         answer.resume()
         done(answer.statusCode!)
       })

@@ -122,8 +122,7 @@ export class FileSender {
   tick(now: number, isLogging: boolean, isStoring: boolean): void {
     const { uplink, storer, report } = this.#options
     if (uplink().core.live) {
-      for (const [feed, file] of this.#unrouted.splice(0))
-        if (uplink().isRemote) this.#route(feed, file, now)
+      for (const [feed, file] of this.#unrouted.splice(0)) if (uplink().isRemote) this.#route(feed, file, now)
       this.#transfers.tick(now)
     }
     const isUrgent = this.isStopping || !isLogging

@@ -113,7 +113,9 @@ export class Diagnosis implements Part {
     const isCompact = Array.isArray(sent)
     const id = isCompact ? sent[0] : sent.identity.id
     const known = processes.get(id)
-    const decoder = isCompact ? known && this.#decoders.get(known) : new ObservationDecoder(sent.revision, sent)
+    const decoder = isCompact
+      ? known && this.#decoders.get(known)
+      : new ObservationDecoder(sent.revision, sent)
     const observation = isCompact ? (decoder?.decode(sent) ?? null) : sent
     // Without a revision in the reply, the agent sends the identity and the records again.
     if (observation === null) return { id, checked: 0 }

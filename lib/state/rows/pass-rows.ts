@@ -333,7 +333,11 @@ export class PassRows {
     return {
       epoch: calls.find((one) => one.epoch !== null)?.epoch ?? null,
       label: lowest && labelIn(lowest, metric),
-      values: calls.map((call) => ({ member: call.member, value: valueIn(call, metric), weight: call.weight })),
+      values: calls.map((call) => ({
+        member: call.member,
+        value: valueIn(call, metric),
+        weight: call.weight,
+      })),
       nth: ++last.nth,
       at: last.at,
     }
