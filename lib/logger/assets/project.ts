@@ -1,4 +1,4 @@
-/** The project of this process's open run, in which bare artifact names are looked up first. */
+/** The project of this process's open run, which bare artifact names belong to. */
 import { findSetting } from '../../config/find.ts'
 import { readConfig } from '../../config/layers.ts'
 import { readStatusAside } from '../status-file.ts'

@@ -188,7 +188,7 @@ def artifacts(
 
     Args:
         dir: The parent of the run directories. Defaults to `RANKZERO_DIR`, or else `./rankzero`.
-        project: The project in which unqualified names are looked up first, and the only one that `gc`
+        project: The project that bare names belong to, and the only one that `gc`
             cleans. Defaults to the project of the active run, or else the `project` setting.
     """
     from ._logger.projects import project_of

@@ -40,9 +40,7 @@ class RankzeroTracker(GeneralTracker):  # type: ignore[misc]
     single process, so does the next `init_trackers()`.
 
     `accelerator.log()` records only rank 0's values, but sets the current step on every rank that calls it.
-    A later `rankzero.log()` without a step therefore gets the same step on all ranks. Pass `step` to
-    `rankzero.log()` if only the main process calls `accelerator.log()`, if the ranks pass it different
-    metrics, or if its step is a GPU tensor.
+    A later `rankzero.log()` without a step therefore gets the same step on all ranks.
 
     Args:
         project: The project that the run belongs to.

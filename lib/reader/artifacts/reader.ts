@@ -18,7 +18,7 @@ import { checkReferences, type CheckOptions } from './references.ts'
 export class Artifacts {
   /** Directory that contains the runs. */
   readonly dir: string
-  /** Project that is searched first for unqualified names. */
+  /** Project that bare names belong to. */
   readonly project: string | undefined
 
   constructor(dir: string, project?: string) {

@@ -56,7 +56,7 @@ export class RemoteArtifacts {
   readonly #project: string | undefined
   readonly #ask: <T>(work: (store: RemoteStore) => Promise<T>) => Promise<T>
 
-  /** `project`: the one in which a bare name is looked up first. */
+  /** `project`: the one that bare names belong to. */
   constructor(dir: string, url: string | undefined, sources: Sources, project?: string) {
     this.#project = project
     this.#dir = dir

@@ -157,7 +157,7 @@ replace a value of the script or of an earlier fit gets a prefix, from `fit-2/` 
 | Keras 3 | `batch_loss`\\*, `loss`\\*, the optimizer, the graph | `loss` of every batch, and `epoch/loss` |
 | XGBoost, LightGBM | As `comet_ml`, and the booster's defaults | `valid/rmse` for `valid_rmse`, from step 0 |
 | scikit-learn | The parameters of every `fit()` | Those of the outermost one. A search logs `cv/*` |
-| Git, packages, system metrics | rankzero's own, which its own flags turn off | The same |
+| Git, packages, system metrics | rankzero's own. Comet's switches also turn them off | rankzero's own |
 
 \\* Only Comet has these series. They come from the lowest rank that has an experiment, as do the source code
 and the graph. If that is not rank 0, they start a minute late, and a lower rank that creates its experiment
