@@ -154,7 +154,7 @@ test('ignores other jobs, other nodes and leftovers, and survives damaged files'
 
 test('sends the identity until it is confirmed, and again after a change, a reconnect or its loss', () => {
   const { id, identify, emit } = writeProbe()
-  const next = (): FullObservation => heartbeat()[0]!
+  const next = (): FullObservation => heartbeat()[0] as FullObservation
   const isCompact = (): boolean => Array.isArray(next())
   const { revision } = next()
   // The aggregator has not kept the identity.

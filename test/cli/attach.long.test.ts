@@ -67,6 +67,7 @@ const caller = (more: Partial<Caller> = {}, env: NodeJS.ProcessEnv = {}): Caller
   isSupervisor: true,
   isRemote: false,
   pid: process.pid,
+  backends: [],
   signature: ['train'],
   ...more,
 })

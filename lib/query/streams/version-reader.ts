@@ -18,7 +18,7 @@ export function versionBooksOf(state: State, backend: string): FileBooks | null 
   if (logged === 0 || !takesVersions(backend)) return null
   const standing = state.standing(sideStreamOf(backend, 'versions'))
   const [settled, rejected] = [standing.settled - asideOf(standing), standing.rejectedItems]
-  const { complete, lost: ids = [] } = state.artifacts
+  const { complete, lost: ids } = state.artifacts
   const isLost = ({ name, version }: CompleteVersion): boolean => ids.includes(`${name}:${version}`)
   const passed = backend === 'bucket' && ids.length > 0 ? complete.slice(0, standing.settled) : []
   const lost = Math.min(settled - rejected, passed.filter(isLost).length)
