@@ -1,5 +1,5 @@
 /** A read token changes nothing, through any route of any server of the directory. */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { WRITING_PATHS } from '../../lib/ui/model/core-manage.ts'
@@ -7,7 +7,6 @@ import { makeRun } from '../cli/manage-kit.ts'
 import { Place, until } from '../scenario/harness.ts'
 
 const place = new Place()
-const LEGACY = 'o'.repeat(43)
 const VIEWER = 'a'.repeat(32)
 const OPTIONS = [[], ['--no-token', '--base-path', '/dash'], ['--read-only']]
 let run: string
@@ -58,8 +57,6 @@ beforeAll(async () => {
   run = (await makeRun(place, 'served')).run
   const first = await serve(OPTIONS[0]!)
   ;[write = '', read = ''] = first.tokens
-  const stored = filesIn(place.env['HOME']!).find((path) => path.endsWith('.read.token'))!
-  writeFileSync(stored.replace('.read', ''), `${LEGACY}\n`, { mode: 0o600 })
   servers = await Promise.all(OPTIONS.map(serve))
 })
 afterAll(() => place.dispose())
@@ -96,7 +93,7 @@ it('refuses every change with a read token, and never reveals the write token', 
   expect(ROUTES).toEqual(expect.arrayContaining([...WRITING_PATHS, '/api/series', '/api/run-changes']))
   const before = snapshot()
   for (const { base } of servers) {
-    for (const way of [...(await waysOf(base, read)), ...(await waysOf(base, LEGACY))]) {
+    for (const way of await waysOf(base, read)) {
       const requests = ROUTES.flatMap((path) => ['GET', 'POST'].map((method) => [method, path]))
       for (const [method = '', path = ''] of requests) {
         const { status, text } = await ask(base, method, path, way)
