@@ -89,8 +89,12 @@ it('loads only the charts near the screen, and finds the others by search', asyn
 })
 
 it('keeps colours when runs are hidden or shown in another order', async () => {
+  expect(new Set(Object.values(await colours())).size).toBe(10)
+  // Runs that were created out of order still have the colours of their arrival, until they are hidden.
+  await button('Show none').click()
+  for (const name of ['run-11', 'run-3']) await button(`Show ${name}`).click()
+  await expect.poll(() => shownNames()).toEqual(['run-11', 'run-3'])
   const before = await colours()
-  expect(new Set(Object.values(before)).size).toBe(10)
   await button('Show none').click()
   await page.getByRole('heading', { name: 'No run is visible' }).waitFor()
   // These two take the same colour unless they are visible together.
