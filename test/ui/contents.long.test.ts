@@ -185,13 +185,15 @@ it('names how the last attempt has ended, as status does', async () => {
   await job('0', '0').ended
   await job('10', '2').ended
   await viewer.go(`#/run/${idOf('k')}`)
-  await expect.poll(() => viewer.page.locator('.verdict').textContent()).toMatch(/^Rank 2 .*step 19/i)
+  await expect.poll(() => viewer.page.locator('.verdict').textContent()).toMatch(/^crash: rank 2, step 19/)
   await expect
     .poll(() => viewer.page.locator('.trace details[open]').allTextContents())
     .toEqual([expect.stringContaining('bad batch 20')])
   expect((await failures()).map((line) => line.includes('an earlier attempt'))).toEqual([true, false])
   const third = job('20', '9')
-  await expect.poll(() => third.stdout()).toContain('batch 22')
+  // The failure of rank 2 stands until that rank has joined again.
+  const live = () => place.status(idOf('k')).members.filter((one) => one.state === 'live' && one.rank >= 0)
+  await expect.poll(live).toHaveLength(3)
   third.child.kill()
   await third.ended
   await viewer.page.reload()
