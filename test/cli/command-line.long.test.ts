@@ -192,9 +192,9 @@ describe('doctor', () => {
     [2, 'error', /writes journal format 2 and this command reads format 1, so its runs cannot be delivered/],
   ])('says whether a client of another version matters: format %i', (format, level, what) => {
     const site = join(place, `site-${format}`)
-    mkdirSync(join(site, 'rankzero'), { recursive: true })
+    mkdirSync(join(site, 'rankzero', '_base'), { recursive: true })
     writeFileSync(join(site, 'rankzero', '__init__.py'), "__version__ = '0.2.0'\n")
-    writeFileSync(join(site, 'rankzero', 'format.py'), `VERSION = ${format}\n`)
+    writeFileSync(join(site, 'rankzero', '_base', 'format.py'), `VERSION = ${format}\n`)
     const { findings } = doctor([], { PYTHONPATH: site, PATH: `/usr/bin:${env.PATH}` })
     const found = findings.filter((one) => one.what.startsWith('Python has rankzero 0.2.0'))
     expect(found).toMatchObject([{ level, what: expect.stringMatching(what) }])

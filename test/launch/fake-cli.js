@@ -12,6 +12,11 @@ import { hostname } from 'node:os'
 import { join } from 'node:path'
 
 const [role, ...args] = process.argv.slice(2)
+if (role === 'keep-console') {
+  // It is part of the supervisor, so the real one runs, and ends this process.
+  await import('../../dist/cli/main.js')
+  await new Promise(() => {})
+}
 const after = (flag) => args[args.indexOf(flag) + 1]
 const dir = after('--dir')
 const plan = JSON.parse(process.env.FAKE ?? '{}')

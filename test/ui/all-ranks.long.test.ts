@@ -211,7 +211,7 @@ it('groups the phase times and the heatmap by a mesh dimension or by host', asyn
   await expect.poll(() => page.locator('.map .under').innerText()).toMatch(/^Rank 2 on \S+, step 1: 2\.5/)
   await viewer.go(`#/run/${restarted}?tab=ranks`)
   await page.getByText(/^Highest: rank 2, 82 ms per step; the median rank works 52 ms/).waitFor()
-  await viewer.go(`#/run/${restarted}?tab=ranks&order=host&map=late`)
+  await viewer.go(`#/run/${restarted}?tab=ranks&ranks=host&map=late`)
   await expect.poll(labels).toEqual([place.status(restarted).members[0]!.host, '0', '1', '2', '3'])
 })
 

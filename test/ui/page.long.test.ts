@@ -169,7 +169,7 @@ it.each([
 
 it('leads from the list to the value of a rank without a mouse', async () => {
   const { page } = viewer
-  await viewer.go('#/?sort=startedAt')
+  await viewer.go('#/runs?sort=startedAt')
   await page.getByRole('row').nth(1).waitFor()
   for (const key of ['j', 'j', 'Enter', 'l', 'l', 's', 's', 's', 's']) await page.keyboard.press(key)
   expect(new URL(page.url()).hash).toBe(`#/run/${last}?sort=startedAt`)
