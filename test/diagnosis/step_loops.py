@@ -3,6 +3,7 @@
 The argument is a JSON list of loops. chart-steps.long.test.ts describes their fields.
 """
 
+import gc
 import json
 import os
 import sys
@@ -128,6 +129,7 @@ class Loop:
 def main() -> None:
     torch.optim.SGD([torch.zeros(1)], lr=1)  # The first optimizer imports much of PyTorch.
     mock.patch.object(agent.AgentKeeper, "_start").start()
+    gc.freeze()  # Otherwise each child may begin with a full collection of PyTorch's objects.
     for options in json.loads(sys.argv[1]):
         if os.fork() == 0:
             try:
