@@ -67,8 +67,13 @@ def join(origin: Mapping[str, Any], env: Mapping[str, str], script: Any) -> None
         origin: The origin of the run's journal.
         env: The environment, completed with the variables of the supervisor.
         script: The `UpdateSteps` of the run.
+
+    Raises:
+        TypeError: The caller is of another release. It reports that, and goes on without diagnosis.
     """
     global _script
+    if not hasattr(script, "advance"):
+        raise TypeError("the Python client and the rankzero command are of different releases")
     if _probe is not None and _probe.counters[format.LOGGING]:
         _leave_run(_probe)
     _script = script
