@@ -15,7 +15,7 @@ for group, (interval, batch) in enumerate([(7, 10), (45, 12)]):
         noise = random.Random(10 * group + seed)
         run = rankzero.init(project="p", name=f"g{group}s{seed}", config={"g": group, "seed": seed})
         for step in range(0, 316, interval):
-            time.sleep(interval / 1000)
+            time.sleep(interval / 100)  # Far longer than a start, so that the runs overlap by time.
             loss = round(9 - step / 50 + group + noise.random(), 3)
             run.log({"loss": loss, "tokens": batch * step}, step=step)
         run.end()
