@@ -84,8 +84,10 @@ const NAMES: Record<number, string> = {
 
 /** `SQLITE_BUSY`, `SQLITE_IOERR` …, or '' when the error is not SQLite's. */
 export function sqliteCode(error: unknown): string {
-  const { errcode } = (error ?? {}) as { errcode?: unknown }
-  return typeof errcode === 'number' ? NAMES[errcode] ?? NAMES[errcode & 255] ?? `SQLITE_${errcode}` : ''
+  const { code, errcode } = (error ?? {}) as { code?: unknown; errcode?: unknown }
+  if (typeof errcode === 'number') return NAMES[errcode] ?? NAMES[errcode & 255] ?? `SQLITE_${errcode}`
+  // The reader that takes no locks parses the file itself, and gives its errors SQLite's names.
+  return typeof code === 'string' && code.startsWith('SQLITE_') ? code : ''
 }
 
 /** What only wrong bytes lead to, given statements that are right. */
