@@ -46,7 +46,7 @@ export const extensionsOf = (python: string): NodeJS.ProcessEnv =>
 const listOf = (framework: string, age: Age): string => join(LISTS, `${framework}-${age}.txt`)
 
 /** `lib/python3.14/site-packages` of an environment, which has one Python. */
-function packagesOf(folder: string): string {
+export function packagesOf(folder: string): string {
   const lib = join(folder, 'lib')
   return join(lib, readdirSync(lib).find((name) => name.startsWith('python'))!, 'site-packages')
 }

@@ -46,7 +46,7 @@ export interface Backend {
 export const DEFAULT_BACKEND: Backend = { python: () => Promise.resolve(VENV_PYTHON), env: {} }
 /** `ProcessGroupNCCL`, with a proxy thread that spins as it does with a network transport. */
 export const EARLIER_BACKEND: Backend = {
-  ...DEFAULT_BACKEND,
+  python: () => environment('torch-legacy-nccl', 'newest'),
   env: { TORCH_DIST_USE_NCCL2: '0', CUDASIM_PROXY: '1' },
 }
 const CUDA_12: Backend = { python: () => environment('torch', 'oldest'), env: { CUDASIM_PROXY: '1' } }

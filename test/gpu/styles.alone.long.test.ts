@@ -1,6 +1,7 @@
 /** Each style of parallelism and each real trainer is healthy, then has a slow rank, and then hangs. */
+import { resolve } from 'node:path'
 import { describe, expect, it, type TestContext } from 'vitest'
-import { environment } from '../frameworks/environment.ts'
+import { environment, packagesOf } from '../frameworks/environment.ts'
 import { DEFAULT_BACKEND, EARLIER_BACKEND, GpuJob, onEachBackend, type JobOptions } from './kit.ts'
 
 /** Ten seconds of training, which is longer than a straggler takes to be reported. */
@@ -57,13 +58,15 @@ onEachBackend((backend) => {
 describe.for([
   ['nccl2', DEFAULT_BACKEND, 0],
   ['ProcessGroupNCCL', EARLIER_BACKEND, 1],
-] as const)('%s', { concurrent: true }, ([, { env }, more]) => {
+] as const)('%s', { concurrent: true }, ([, { python, env }, more]) => {
   it.for<[string, number, number]>([
     ['deepspeed', 2 + more, 1 + more],
     ['lightning', 3 - more, 0 + more],
     ['transformers', 2 + 2 * more, 1 - more],
-  ])('%s with %i ranks: names rank %i', ([trainer, ranks, faulty], test) => {
-    const backend = { python: () => environment(trainer, 'newest'), env }
+  ])('%s with %i ranks: names rank %i', async ([trainer, ranks, faulty], test) => {
+    // The trainers' environments see only the default backend's PyTorch.
+    const torch = env.TORCH_DIST_USE_NCCL2 && { PYTHONPATH: packagesOf(resolve(await python(), '../..')) }
+    const backend = { python: () => environment(trainer, 'newest'), env: { ...env, ...torch } }
     return expectFindings(test, ['trainers.py', trainer], { backend, ranks, faulty })
   })
 })
