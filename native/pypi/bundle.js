@@ -59,6 +59,8 @@ export async function bundle(out, modules) {
     },
     output: {
       dir: join(out, 'dist'), entryFileNames: '[name].js', chunkFileNames: 'chunks/[name].js',
+      // No editor reads the wheel's scripts, so documentation comments only add to its size.
+      comments: { legal: true, jsdoc: false, annotation: false },
     },
   })
   const ofLibraries = await build({ ...shared, ...librariesBundle(join(out, 'dist')) })
