@@ -5,7 +5,9 @@ import { it } from 'vitest'
 import type { RunStatus } from '../../lib/record/run-status.ts'
 import { TwoNodes } from './two-nodes.ts'
 
-const HOROVODRUN = 'horovodrun -np 1 --min-np 1 --max-np 4 --network-interface eth0'
+/** On a busy machine, a new worker takes longer to import PyTorch than the 30 s that Gloo waits for it. */
+const HOROVODRUN =
+  'horovodrun -np 1 --min-np 1 --max-np 4 --network-interface eth0 --gloo-timeout-seconds 180'
 
 /** The losses of each step's last execution. */
 function survivingLosses(root: string): number[][] {
