@@ -9,6 +9,8 @@ for (let n = 0; n < Number(process.argv[2]); n++) {
     const state = run.stateDict()
     run.log({ 'val/loss': 0 }, { step: 5 })
     run.loadStateDict(state)
+    // A loaded state applies once training continues.
+    run.log({ 'val/loss': 3, loss: -1 }, { step: 6 })
   }
   await run.end()
 }

@@ -100,7 +100,9 @@ export class World {
     const { workers, rate, metrics, hosts: count } = this.options
     const local = workers / count
     const pool = [process.execPath, POOL, this.root, host * local, local, rate, metrics, findPython()]
-    const run = ['run', '--dir', this.place.dir, '--exit-timeout', '60', '--']
+    // Without a key, a worker that the pool starts again would get a run of its own.
+    const resume = ['--key', 'drill', '--resume', 'allow']
+    const run = ['run', '--dir', this.place.dir, ...resume, '--exit-timeout', '60', '--']
     const argv = count === 1 ? [process.execPath, CLI, ...run, ...pool] : pool
     return this.net.start(host, argv.map(String), {
       ...this.envOf(host), WORLD_SIZE: String(workers), LOCAL_WORLD_SIZE: String(local),

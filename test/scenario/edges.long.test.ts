@@ -134,6 +134,7 @@ wide = all.of(("m1", "other", "m2"))
 for at in range(5000):
     all.define_best("m%d" % at, "max"); all.of(("m%d" % at,))
 all.define_best("m1", "min")
+all.take_bests(wide, (1, 2, 3), 0)
 print(len(calls), sorted(map(tuple, wide.best)))`
-  expect(python(code).trim()).toBe("5001 [(0, 'm1', False), (2, 'm2', True)]")
+  expect(python(code).trim()).toBe("5002 [(0, 'm1', False), (2, 'm2', True)]")
 })

@@ -42,7 +42,7 @@ it('repeats no step in ten stops', { timeout: 900_000 }, async (context) => {
     const points = await nodes.read(`export ${key} --metric loss --points`)
     return [
       ended.map(({ stdout }) => stdout),
-      rows.map((row) => Object.assign(row, { amended: 0 })),
+      rows.map((row) => Object.assign(row, { amended: 0, time: 0 })),
       points.length,
     ]
   }
