@@ -29,7 +29,7 @@ it('a prefix of more than one page and an object are listed, and check tells the
   })
   expect(done.code, done.stderr).toBe(0)
   await until('the end', 120_000, () => place.picture()?.state === 'ended')
-  expect((await place.run(['status'])).stdout).toMatch(/data\/digits had 1,005 files, 3.0\d KB, digest/)
+  expect((await place.run(['status'])).stdout).toMatch(/data\/digits had 1,005 files, 2\.9 KiB, digest/)
   expect(await check()).toMatchObject([{ state: 'same', same: 1 }, { state: 'same', same: 1005 }])
 
   for (const key of ['digits.csv', 'digits/999 &+é.png', 'digits/more']) await bucket.put(key, 'new')
