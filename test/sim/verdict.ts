@@ -333,7 +333,11 @@ function truthful(job: Job, scenario: Scenario, contents: ReadonlyMap<LedgerFile
   // Nobody saw how it went when the end record is damaged, or found no room.
   if (job.current.some(({ well, journal: { damaged, sender } }) =>
     damaged.has(sender.seq) || (well && sender.records.at(-1)?.kind !== Kind.end))) return
-  if (well && status !== 'finished') broken('truthful end', `all went well, the session says ${status}`)
+  // A kill between end() and the exit fails the run if the supervisor sees it (docs/reference/endings.md).
+  const isKilledLate = job.plan.supervised && job.current.some(({ process }) => process.signal === 'SIGKILL')
+  if (well && status !== 'finished' && !(isKilledLate && status === 'failed')) {
+    broken('truthful end', `all went well, the session says ${status}`)
+  }
   // Told by the ledger itself, with none of the code that judges by it.
   const [[, { departures }]] = files as [[LedgerFile, Contents]]
   const died = job.current.find(({ well, journal: { sender } }) => {
