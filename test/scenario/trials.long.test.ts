@@ -295,3 +295,18 @@ while sum("command" in (one.get("provenance") or {}) for one in statuses()) < 2:
   ])
   expect(statuses.map((one) => one.code)).toEqual([0, 1, 1, 2])
 })
+
+it.each(['fork', 'forkserver', 'spawn'])('a trial that fails in a child of %s is failed', async (method) => {
+  const code = `import multiprocessing, rankzero
+def trial(lr, ending):
+    rankzero.init(config={"lr": lr}).log({"loss": lr})
+    exec(ending)
+if __name__ == "__main__":
+    for args in enumerate(["pass", "raise ValueError('bad')", "raise SystemExit(3)"]):
+        child = multiprocessing.get_context("${method}").Process(target=trial, args=args)
+        child.start(), child.join()`
+  await train(false, [PYTHON, script(place, code)])
+  await expectRuns(['failed 1', 'failed 2', 'finished 0'])
+  const failures = place.runs().flatMap((run) => place.picture(run)?.failed ?? [])
+  expect(failures).toMatchObject([{ exit: 1, error: { type: 'ValueError', message: 'bad' } }, { exit: 3 }])
+})

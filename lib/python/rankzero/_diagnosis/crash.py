@@ -13,6 +13,7 @@ import time
 from collections.abc import Callable
 from typing import Any, Optional
 
+from .._base import child_exit
 from .._base.interrupts import suppress_own
 from .._base.patches import replace
 from .probe import Probe
@@ -49,9 +50,14 @@ def install(probe: Probe) -> None:
     quitter = type(getattr(builtins, "exit", None))
     if quitter.__module__ == "_sitebuiltins":
         _precede(quitter, "__call__", lambda each, _, code=None: each.on_sys_exit(code))
-    process = sys.modules.get("multiprocessing.process")
-    if process is not None:
-        crashes.watch_multiprocessing(process)
+    if child_exit.is_child():
+        crashes.watch_multiprocessing()
+
+
+def _on_child_failure(error: BaseException) -> None:
+    # An exit has no traceback here, so `on_exit` reports it.
+    if _current is not None and not isinstance(error, SystemExit):
+        _current.guarded(_current.on_uncaught, error)
 
 
 def _watch_ray() -> None:
@@ -91,12 +97,12 @@ class Crashes:
             with suppress_own(Exception):
                 observer(*args, **kwargs)
 
-    def watch_multiprocessing(self, process: Any) -> None:
-        """Its children call no excepthook, but run finalizers while their exception propagates."""
-        if process.parent_process() is not None:
-            from multiprocessing.util import Finalize
+    def watch_multiprocessing(self) -> None:
+        """Its children call no excepthook. Before Python 3.12.4, their finalizers see the exception first."""
+        from multiprocessing.util import Finalize
 
-            Finalize(None, self.guarded, (self._on_finalize,), exitpriority=BEFORE_OTHER_FINALIZERS)
+        child_exit.on_failure(_on_child_failure)
+        Finalize(None, self.guarded, (self._on_finalize,), exitpriority=BEFORE_OTHER_FINALIZERS)
 
     def _on_finalize(self) -> None:
         error = sys.exc_info()[1]

@@ -80,6 +80,9 @@ exit | crash | Records how a rank fails (crash.py).
 child | crash | Finds how a launcher's child has ended (children.py).
        any | subprocess:Popen | poll wait
        any | multiprocessing.popen_fork:Popen | poll wait
+child_exit | crash | Hook. Sees how a child of multiprocessing fails, only in such a child (child_exit.py).
+       any | traceback: | print_exc
+       any | threading: | _register_atexit
 gc | timing | Hook. Times the garbage collector (gc_clock.py).
        any | gc: | callbacks
 import | torch | Hook. Applies a patch once its module is imported (imports.py).

@@ -1,8 +1,8 @@
 """How a run learns that its process ends, installed once per process and chained to what was there before.
 
 - atexit: every ordinary end of an interpreter.
-- multiprocessing.util.Finalize: its children leave with os._exit and never run atexit; while it is called,
-  the exception that ends the child is being handled.
+- multiprocessing.util.Finalize: before Python 3.12.4 its children never run atexit, and call finalizers
+  while the exception that ends them is being handled. For later versions, see _base/child_exit.py.
 - sys.excepthook, threading.excepthook: an exception that nobody caught. multiprocessing does not call them.
 - sys.exit, and exit() and quit(): the code. `raise SystemExit(3)` in the main module passes unseen, as the
   interpreter shows it to nobody.
@@ -19,6 +19,7 @@ from functools import lru_cache
 from time import monotonic
 from typing import Any, Callable, List, Optional
 
+from .._base import child_exit
 from .._base.patches import replace
 from .._journal import forks
 from .._rank.select_run import tell_failed
@@ -123,17 +124,22 @@ def _in_child() -> None:
 
 
 def _watch_multiprocessing_child(run: WorkerRun) -> None:
-    process = sys.modules.get("multiprocessing.process")
-    parent = getattr(process, "parent_process", None)
-    if parent is None or parent() is None:
+    if not child_exit.is_child():
         return
     from multiprocessing.util import Finalize
 
     def leave() -> None:
         run._leave(sys.exc_info()[1])
 
+    child_exit.on_failure(_note_uncaught)
     Finalize(None, leave, exitpriority=BEFORE_QUEUES)
     Finalize(None, _wait, exitpriority=AFTER_CHILDREN)
+
+
+def _note_uncaught(error: BaseException) -> None:
+    tell_failed()
+    for run in list(_runs):
+        run._lifecycle.note(exit_of(error), None if isinstance(error, SystemExit) else error)
 
 
 def _chain_excepthook() -> None:
@@ -141,9 +147,7 @@ def _chain_excepthook() -> None:
 
     def excepthook(kind: Any, error: Any, traceback: Any) -> None:
         if isinstance(error, BaseException):
-            tell_failed()
-            for run in list(_runs):
-                run._lifecycle.note(exit_of(error), error)
+            _note_uncaught(error)
         before(kind, error, traceback)
 
     replace(sys, "excepthook", excepthook)

@@ -10,6 +10,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
+from ..._base import child_exit
 from ..._base.bucket_dir import is_bucket_url
 from ..._logger import exit_hooks, start
 from ..._logger.config import Config
@@ -249,8 +250,7 @@ class Session:
         # Exit handlers run in reverse order, so this one must be registered after the run's own.
         atexit.unregister(_at_exit)
         atexit.register(_at_exit)
-        process = sys.modules.get("multiprocessing.process")
-        if process is not None and process.parent_process() is not None:
+        if child_exit.is_child():
             from multiprocessing.util import Finalize
 
             # These children run no exit handlers.
