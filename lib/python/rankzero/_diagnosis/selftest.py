@@ -33,7 +33,7 @@ def main() -> None:
 
 def _report(torch: Any) -> dict[str, Any]:
     # Checks that compare ranks stay idle in a world of one.
-    start.join({"instance": "0" * 32, "rank": 0, "worldSize": 2}, os.environ, lambda: -1)
+    start.join({"instance": "0" * 32, "rank": 0, "worldSize": 2}, os.environ, None)
     probe = start.current()
     assert probe is not None
     _train(torch, probe)

@@ -66,13 +66,13 @@ def join(origin: Mapping[str, Any], env: Mapping[str, str], script: Any) -> None
     Args:
         origin: The origin of the run's journal.
         env: The environment, completed with the variables of the supervisor.
-        script: The `UpdateSteps` of the run.
+        script: The `UpdateSteps` of the run, or None if nothing logs.
 
     Raises:
         TypeError: The caller is of another release. It reports that, and goes on without diagnosis.
     """
     global _script
-    if not hasattr(script, "advance"):
+    if script is not None and not hasattr(script, "advance"):
         raise TypeError("the Python client and the rankzero command are of different releases")
     if _probe is not None and _probe.counters[format.LOGGING]:
         _leave_run(_probe)
