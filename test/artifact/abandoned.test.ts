@@ -27,6 +27,7 @@ function abandonedBy(history: string): string {
     const [trainer] = launchOf(1, (desk.now += 60_000))
     if (trainer === undefined) throw new Error('a launch has a rank')
     let next: number | null = null
+    const commits: [id: string, seq: number, time: number][] = []
     for (const call of line.split(', ')) {
       const [verb = '', word = '', metrics] = call.split(' ')
       const [, name, mark, step] = /^(\w+)([@~])(\d+)$/.exec(verb) ?? []
@@ -36,7 +37,10 @@ function abandonedBy(history: string): string {
         const body = { name, type: 'model', call: calls.size, path: '/', ...at }
         trainer.say(Kind.artifact, body, ++trainer.time)
         calls.set(`${trainer.instance} ${trainer.seq}`, call)
-      } else if (verb === 'save') states.set(word, trainer.save(next))
+        // The aggregator's notes of commits would say the same.
+        commits.push([`${name}:${calls.size}`, trainer.seq, trainer.time])
+      } else if (verb === 'use') trainer.say(Kind.artifact, { use: word, version: word }, ++trainer.time)
+      else if (verb === 'save') states.set(word, trainer.save(next))
       else if (verb === 'load') trainer.load(states.get(word) ?? '')
       else if (verb === 'resume') trainer.resume(from, metrics === undefined ? {} : { metrics: [metrics] })
       else {
@@ -46,6 +50,8 @@ function abandonedBy(history: string): string {
     }
     desk.now += 1000
     deliver(desk, [trainer])
+    const member = desk.state.roster.get(trainer.instance) ?? fail('the rank has not joined')
+    for (const [id, seq, time] of commits) desk.state.savedSteps.calls.set(id, [{ member, seq, time }])
   }
   const { timeline, roster } = desk.state
   const listed = [...timeline.inForce.values()].flat().flatMap(({ resolved }) => resolved?.cut.versions ?? [])
@@ -85,6 +91,32 @@ it.each([
     'loss 0-9, save a, ckpt~9, loss 0-9, save b, ckpt~9 | load a',
     'ckpt~9',
   ],
+  [
+    'a version before its state',
+    'loss 2, ckpt@2, save a, loss 3, ckpt@3, loss 4, ckpt@4 | load a',
+    'ckpt@3 ckpt@4',
+  ],
+  ['… named after the next step', 'loss 2, ckpt@3, save a, loss 3, ckpt@4 | load a', 'ckpt@4'],
+  ['… after epochs', 'loss 0-9, ckpt@0, save a, loss 10-19, ckpt@1, save b | load a', 'ckpt@1'],
+  ['… before a validation', 'loss 0-9, ckpt~9, val 9, save a, loss 10-19, ckpt~19 | load a', 'ckpt~19'],
+  ['… of another name', 'loss 0-9, ckpt@9, save a, loss 10-19, best@19 | load a', 'best@19'],
+  ['… that is of other weights', 'loss 0-4, ckpt~4, loss 5-9, save a, loss 10-12, ckpt~12 | load a', ''],
+  ['… that is an earlier asynchronous save', 'loss 0-9, ckpt@4, save a, loss 10-12, ckpt@9 | load a', ''],
+  [
+    '… that a rewind has discarded',
+    'loss 0-9, save a, loss 10-19, ckpt~19, load a, save b, loss 10-12, ckpt~12 | load b',
+    '',
+  ],
+  [
+    'a version before and after a validation',
+    'loss 0-9, ckpt@9, save a, val 10, ckpt@10, loss 10-12 | load a',
+    '',
+  ],
+  ['… both after the state', 'loss 0-9, save a, ckpt~9, val 10, test 11, ckpt~11 | load a', ''],
+  ['an asynchronous save that counts tokens', 'loss 0-9, save a, loss 10-12, ckpt@4000 | load a', ''],
+  ['a fetched version', 'loss 0-9, ckpt@9, save a, loss 10-19, ckpt@19 | use ckpt:2, load a', ''],
+  ['… after another one', 'loss 0-9, save a, ckpt@9, loss 10-19, ckpt@19 | use ckpt:2, load a', ''],
+  ['… that is the holder', 'loss 0-9, ckpt@9, save a, loss 10-19, ckpt@19 | use ckpt:1, load a', 'ckpt@19'],
   ['a dataset from before the state', `data@500, ${TWO} | load a`, 'ckpt@19'],
   ['a state that a rewind had discarded', `${TWO} | load a, loss 10-12, save c, ckpt@12 | load b`, 'ckpt@12'],
   ['… in the same process', `${TWO}, load a, loss 10-12, save c, ckpt@12, load b`, 'ckpt@12'],
@@ -96,6 +128,49 @@ it.each([
   ['… of named metrics', `${TWO}, val 0-3 | resume 0 val`, ''],
 ])('%s', (_, history, expected) => {
   expect(abandonedBy(history)).toBe(expected)
+})
+
+describe('a loop keeps the versions of the loaded weights and their ancestors, and no others', () => {
+  const EPOCHS = [0, 1, 2, 3]
+  const orders = [
+    'loss save ckpt',
+    'loss ckpt save',
+    'loss val save ckpt',
+    'loss val ckpt save',
+    'loss save val ckpt',
+    'loss save ckpt val',
+    'loss ckpt save val',
+    // It logs nothing while it trains.
+    'save loss ckpt',
+  ]
+  const cases = orders.flatMap((order) =>
+    [1, 10].flatMap((steps) =>
+      ['last', 'next', 'epoch'].flatMap((val) =>
+        ['last', 'next', 'epoch', 'tokens', 'default'].map((ckpt) => ({ order, steps, val, ckpt })),
+      ),
+    ),
+  )
+
+  it.each(orders)('%s', (wanted) => {
+    for (const { order, steps, val, ckpt } of cases.filter((one) => one.order === wanted)) {
+      const versions: string[] = []
+      const calls = EPOCHS.flatMap((epoch) => {
+        const next = (epoch + 1) * steps
+        const at: Record<string, number> = { last: next - 1, next, epoch, tokens: next * 4000 }
+        let current = next - 1
+        return order.split(' ').map((verb) => {
+          if (verb === 'loss') return `loss ${next - steps}-${next - 1}`
+          if (verb === 'save') return `save ${epoch}`
+          if (verb === 'val') return `val ${(current = at[val] ?? 0)}`
+          return (versions[epoch] = ckpt === 'default' ? `ckpt~${current}` : `ckpt@${at[ckpt]}`)
+        })
+      })
+      for (const loaded of EPOCHS) {
+        const history = `${calls.join(', ')} | load ${loaded}`
+        expect(abandonedBy(history), history).toBe(versions.slice(loaded + 1).join(' '))
+      }
+    }
+  })
 })
 
 interface Checkpoint {

@@ -1,19 +1,20 @@
 /** Reads what decides which artifact versions a rewind abandons. The rule is in core-abandoned.ts. */
+import { present } from '../../base/assert.ts'
 import { entriesWith, payloadTopic } from '../../derived/positions.ts'
-import { saidOf, useOf } from '../../record/artifact.ts'
+import { saidOf, useOf, type ArtifactSaid } from '../../record/artifact.ts'
 import { Kind } from '../../record/index.ts'
 import { precedes } from '../../state/membership/launches.ts'
 import { correctedTime, type Moment } from '../../state/metadata/saved-steps.ts'
-import { launchOf, type Member, type Rewind, type Shape } from '../../state/model.ts'
+import { launchOf, type Family, type Member, type Rewind, type Shape } from '../../state/model.ts'
 import { jsonOf } from '../../state/payload.ts'
 import { isAutomatic } from '../../state/rewinds/axes.ts'
 import { passOf } from '../../state/rewinds/passes.ts'
 import type { Cut } from '../../state/types.ts'
 import { compare } from '../core-step-metrics.ts'
-import { judgeAfterState, judgeAfterStep, type ArtifactCall, type Verdict } from './core-abandoned.ts'
+import { judgeAfterState, judgeAfterStep, type AroundState, type ArtifactCall } from './core-abandoned.ts'
 import { discardedSteps } from './core-cut.ts'
 import type { Checkpoint, Mark } from './core-kept.ts'
-import { narrowed, shapesOf, type Scope } from './core-scope.ts'
+import { firstPosOf, narrowed, shapesOf, type Scope } from './core-scope.ts'
 import { batchesIn, readRecords } from './scan.ts'
 
 type Abandoned = Pick<Cut, 'versions'>
@@ -34,11 +35,11 @@ export function* abandonedAfterState(
   const { calls, uses } = yield* readCalls(scope, rewind, from)
   const state = [...savers.values()].reduce((a, b) => (b.time > a.time ? b : a))
   const isAfterState = (one: Moment): boolean => compare(momentOf(savers.get(one.member) ?? state), one) < 0
-  const advance = yield* firstRecord(narrowed(scope, savers), from, (record, _, step) => {
-    const mark = savers.get(record.member) ?? state
-    const hasGoneBack = passOf(record.member, record.seq) > passOf(mark.member, mark.seq ?? Infinity)
-    return isAfterState(record) && (step >= mark.nextStep || hasGoneBack)
-  })
+  const before = yield* readEarlierSaves(scope, checkpoint, isAfterState)
+  let { lastValue, advance } = yield* readValues(scope, checkpoint, from)
+  // A slow save or validation may separate the state from the last value.
+  if (lastValue === null)
+    ({ lastValue, advance } = yield* readValues(scope, checkpoint, firstPosOf([launch])))
   const nextState = laterStates
     .map(momentOf)
     .find((one) => advance !== null && savers.has(one.member) && compare(advance, one) < 0)
@@ -46,11 +47,11 @@ export function* abandonedAfterState(
   const isOfOtherTraining = (call: ArtifactCall): boolean =>
     precedes(launch, launchOf(call.member)) || since.some((one) => isAfterRewind(call, one))
   const own = calls.filter((one) => one.member.launch === launch && isAfterState(one))
-  const { abandoned, held } = judgeAfterState(
+  const abandoned = judgeAfterState(
     own.filter((one) => !isOfOtherTraining(one)),
-    { nextStep: state.nextStep, advance, nextState: nextState ?? null },
+    { ...before, nextStep: state.nextStep, lastValue, advance, nextState: nextState ?? null },
   )
-  return noteOf(scope, rewind, { abandoned: [...abandoned, ...calls.filter(isOfOtherTraining)], held }, uses)
+  return noteOf(scope, rewind, [...abandoned, ...calls.filter(isOfOtherTraining)], uses)
 }
 
 /** For a rewind to a step, which has its new cut. */
@@ -91,6 +92,78 @@ const momentOf = ({ member, seq, time }: Mark): Moment => momentAt(member, seq ?
 const isAfterRewind = (call: Moment, { callers, firstTime }: Rewind): boolean =>
   callers.has(call.member) ? call.seq > (callers.get(call.member) ?? 0) : correctedTime(call) > firstTime
 
+const callOf = (moment: Moment, { name, step, current }: ArtifactSaid): ArtifactCall => ({
+  ...moment,
+  name,
+  step: step ?? current ?? null,
+  hasOwnStep: step !== null,
+})
+
+/** The savers' last value before their states, and their first that shows further training. */
+function* readValues(
+  scope: Scope,
+  { savers }: Checkpoint,
+  from: number,
+): Generator<void, Pick<AroundState, 'lastValue' | 'advance'>> {
+  const lastValues = new Map<Member, Moment & { shape: Shape }>()
+  const beyond = new Map<Member, Map<Shape, Moment[]>>()
+  const shapes = new Set([...shapesOf(scope.families)].filter(({ isAutomatic }) => !isAutomatic))
+  yield* readRecords(narrowed(scope, savers), from, shapes, (shape, member, pass, seq, step, time) => {
+    const mark = present(savers.get(member), 'only savers are read')
+    const record = momentAt(member, seq, time)
+    if (seq < (mark.seq ?? Infinity)) {
+      if (seq > (lastValues.get(member)?.seq ?? -1)) lastValues.set(member, { ...record, shape })
+      return
+    }
+    const mayBeNew = step >= mark.nextStep || mark.nextStep === Infinity
+    if (mayBeNew || pass > passOf(member, mark.seq ?? Infinity)) {
+      const byShape = beyond.get(member) ?? new Map<Shape, Moment[]>()
+      const records = byShape.get(shape) ?? []
+      if (records.length < 2) beyond.set(member, byShape.set(shape, [...records, record]))
+    }
+  })
+  // A validation of the saved weights may be logged at the next step. Only training repeats a metric.
+  const repeats = [...beyond].flatMap(([member, byShape]) => {
+    const logged = new Set<Family>(lastValues.get(member)?.shape.families)
+    const records = [...byShape].flatMap(([shape, own]) => own.map((record) => ({ ...record, shape })))
+    for (const record of records.sort(compare)) {
+      if (record.shape.families.some((family) => logged.has(family))) return [record]
+      for (const family of record.shape.families) logged.add(family)
+    }
+    return []
+  })
+  return {
+    lastValue: [...lastValues.values()].sort(compare).at(-1) ?? null,
+    advance: repeats.sort(compare).at(0) ?? null,
+  }
+}
+
+/** What its launch had saved before the checkpoint, since the last rewind. */
+function* readEarlierSaves(
+  scope: Scope,
+  { launch, savers, earlier }: Checkpoint,
+  isAfterState: (one: Moment) => boolean,
+): Generator<void, Pick<AroundState, 'earlierCalls' | 'firstState'>> {
+  const earlierCalls: ArtifactCall[] = []
+  let firstState: Moment | null = null
+  const rewinds = earlier.filter((one) => one.launch === launch)
+  yield* batchesIn(
+    scope,
+    entriesWith(scope.ledger, [Kind.artifact, Kind.checkpoint].map(payloadTopic), firstPosOf([launch])),
+    (member) => member.launch === launch,
+    (member, { payloads }) => {
+      for (const { kind, seq, time, body } of payloads) {
+        const moment = { member, seq, time }
+        if (isAfterState(moment) || !rewinds.every((one) => isAfterRewind(moment, one))) continue
+        if (kind === Kind.checkpoint && savers.has(member)) firstState ??= moment
+        const said = kind === Kind.artifact ? saidOf(jsonOf(body)) : null
+        if (said !== null) earlierCalls.push(callOf(moment, said))
+      }
+    },
+  )
+  return { earlierCalls, firstState }
+}
+
 /** The first of the script's own values that matches. */
 function* firstRecord(
   scope: Scope,
@@ -126,20 +199,24 @@ function* readCalls(
         if (version !== undefined && isBeforeRewind) uses.push({ ...moment, version })
         const said = saidOf(record)
         if (said === null || !scope.reaches(member, passOf(member, seq), seq)) continue
-        const step = said.step ?? said.current ?? null
-        calls.push({ ...moment, name: said.name, step, hasOwnStep: said.step !== null })
+        calls.push(callOf(moment, said))
       }
     },
   )
   return { calls, uses }
 }
 
-/** Spares what the script has fetched in order to go back, unless another version is its checkpoint. */
-function noteOf(scope: Scope, rewind: Rewind, { abandoned, held }: Verdict, uses: readonly Use[]): Abandoned {
+/** Spares what the script has fetched in order to go back. */
+function noteOf(
+  scope: Scope,
+  rewind: Rewind,
+  abandoned: readonly ArtifactCall[],
+  uses: readonly Use[],
+): Abandoned {
   const { artifacts, savedSteps } = scope.state
   const lastUses = new Map(uses.map((use) => [use.version.replace(/[:@].*/s, ''), use]))
-  const spared = [...lastUses].flatMap(([name, { member, version }]) => {
-    const saves = held.has(name) ? [] : (savedSteps.calls.get(artifacts.numberOf(version)) ?? [])
+  const spared = [...lastUses.values()].flatMap(({ member, version }) => {
+    const saves = savedSteps.calls.get(artifacts.numberOf(version)) ?? []
     // A process that has trained since may have fetched it only at its start.
     const hasTrained = passOf(member, rewind.callers.get(member) ?? 0) > 0
     return saves.filter((save) => !hasTrained || save.member.launch === rewind.launch)
