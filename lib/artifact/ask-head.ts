@@ -2,7 +2,7 @@
 import { messageOf, RankzeroError } from '../base/errors.ts'
 import { AnswerFile } from '../journal/answers.ts'
 import { digestOfFiles } from './core-files.ts'
-import { digestIn, parseReference } from './core-names.ts'
+import { digestIn, isLatest, parseReference } from './core-names.ts'
 import { AGGREGATOR_ABSENT_MS, ANSWER_POLL_MS, ARTIFACT_WAIT_MS } from './limits.ts'
 import { NO_AGGREGATOR, StallTimeout } from './stall-timeout.ts'
 import { openRegistry, type Registry } from './registry.ts'
@@ -13,17 +13,23 @@ export interface Wanted {
   project: string | undefined
 }
 
-/** Waits until the versions that the job has logged are in the store that this node shares with its run. */
-export function* awaitEarlierCalls(wanted: Wanted, journal: string): Generator<number, string> {
+/**
+ * Waits until the versions that the job has logged are in the store that this node shares with its run.
+ * Returns the ID of that run, if its aggregator has answered.
+ */
+export function* awaitEarlierCalls(wanted: Wanted, journal: string): Generator<number, string | undefined> {
   const { reference, project } = wanted
-  if (isSettled(wanted)) return reference
+  if (isSettled(wanted)) return undefined
   const timeout = Object.assign(new StallTimeout(reference), { state: NO_AGGREGATOR })
   let file: AnswerFile | undefined
+  let run: string | undefined
+  let needsRun: boolean | undefined
   try {
     file = new AnswerFile(journal)
     for (const ask = file.ask(reference, project); ; yield ANSWER_POLL_MS) {
       const answer = ask()
-      if (answer?.isAlone) break
+      run ??= answer?.run
+      if (answer?.isAlone && !(needsRun ??= dependsOnRun(wanted))) break
       if (answer !== undefined && !answer.isProvisional) {
         if (answer.stalled) timeout.warn(answer.stalled)
         break
@@ -41,7 +47,23 @@ export function* awaitEarlierCalls(wanted: Wanted, journal: string): Generator<n
   } finally {
     file?.close()
   }
-  return reference
+  return run
+}
+
+/** Whether it asks for the newest version of a name that several runs have logged. */
+function dependsOnRun({ parent, reference, project }: Wanted): boolean {
+  let registry: Registry | undefined
+  try {
+    if (!isLatest(reference)) return false
+    registry = openRegistry(parent, { make: false })
+    const { name } = registry.scopeOf(reference, project)
+    return new Set([...registry.runsOf([name]).values()].flat()).size > 1
+  } catch {
+    // The lookup that follows the wait reports the error, if it persists.
+    return false
+  } finally {
+    registry?.close()
+  }
 }
 
 /** Whether it names a complete version by number or digest. No pending call can change such a version. */
@@ -89,6 +111,7 @@ export function* askHead(wanted: Wanted, journal: string): Generator<number, str
         answer = file.ask(reference, project)
       } else if (file.silentMs >= AGGREGATOR_ABSENT_MS && localContent(wanted) !== null) {
         // Rank 0 may call init() only after this rank has its data.
+        if (dependsOnRun(wanted)) timeout.warn(NO_AGGREGATOR.why)
         return reference
       }
     }

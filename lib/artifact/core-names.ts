@@ -29,6 +29,10 @@ export const digestIn = (reference: string): string | undefined =>
 export const isExact = (reference: string): boolean =>
   digestIn(reference) !== undefined || /:v?\d+$/.test(reference)
 
+/** Whether it is `NAME` or `NAME:latest`, whose meaning depends on the calling run. */
+export const isLatest = (reference: string): boolean =>
+  !reference.includes(':') || reference.endsWith(`:${LATEST}`)
+
 export const referenceOf = (one: { name: string; version: number; digest: string }): string =>
   one.version > UNNUMBERED ? digestReference(one.name, one.digest) : `${one.name}:${one.version}`
 

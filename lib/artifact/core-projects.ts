@@ -3,9 +3,10 @@
  *
  * `latest` and aliases belong to one project. Version numbers are unique per name across the whole store, so
  * `ckpt:3` identifies the same version for every caller, also after a second project has logged `ckpt`.
+ * A run that has logged a name has its own `latest`, so that it never resumes from another run's checkpoint.
  */
 import { RankzeroError } from '../base/errors.ts'
-import { parseReference, whyNoName } from './core-names.ts'
+import { LATEST, parseReference, whyNoName } from './core-names.ts'
 
 /** The queries that a local registry, a bucket and the dashboard each answer from their own data. */
 export interface Lookup<Found> {
@@ -73,10 +74,11 @@ export function scopeOf(reference: string, lookup: Lookup<unknown>, caller?: str
 
 /**
  * Null if there is no such version.
+ * @param own Only the complete versions that the calling run has logged. Removed ones count in `projectsOf`.
  * @throws RankzeroError USAGE if it is malformed or ambiguous, or only other projects have the name.
  */
 export function resolveReference<Found>(
-  reference: string, lookup: Lookup<Found>, caller?: string,
+  reference: string, lookup: Lookup<Found>, caller?: string, own?: Lookup<Found>,
 ): Found | null {
   const { name, which, projects, others } = scopeOf(reference, lookup, caller)
   if (others !== undefined) {
@@ -84,8 +86,10 @@ export function resolveReference<Found>(
     throw new RankzeroError('USAGE', `the project ${caller} has no artifact ${JSON.stringify(name)}; `
       + `to read that of another project, use ${choices}`, 'include the project in the reference')
   }
+  const lookupFor = (project: string): Lookup<Found> =>
+    which === LATEST && own?.projectsOf(name).includes(project) ? own : lookup
   const matches = projects.toSorted()
-    .map((project) => ({ project, found: lookup.find(project, name, which) }))
+    .map((project) => ({ project, found: lookupFor(project).find(project, name, which) }))
     .filter(({ found }) => found !== null)
   if (matches.length <= 1) return matches[0]?.found ?? null
   const choices = matches.map(({ project }) => `${project}/${reference}`).join(' or ')

@@ -90,13 +90,23 @@ export class Registry {
 
   /**
    * `net` (the newest complete one), `net:3`, `net:production`, `vision/net` or `net@sha256:…`.
-   * `project`: the caller's.
+   * `project`, `run`: the caller's.
    * @throws RankzeroError USAGE if the reference is malformed or ambiguous.
    */
-  find(reference: string, project?: string): Version | null {
+  find(reference: string, project?: string, run?: string): Version | null {
     const [file, digest] = [this.#file, digestIn(reference)]
-    return file.read(() => digest === undefined ? resolveReference(reference, lookupOf(file), project)
+    const own = run === undefined ? undefined : lookupOf(file, run)
+    return file.read(() => digest === undefined ? resolveReference(reference, lookupOf(file), project, own)
       : versionsWhere(file, 'name = ? AND instr(manifest, ?)', reference.split('@')[0]!, digest)[0] ?? null)
+  }
+
+  /** By `name:3`, the runs that have logged each version of these names, including removed ones. */
+  runsOf(names: readonly string[]): Map<string, string[]> {
+    const rows = this.#file.read(() => this.#file.all(`SELECT DISTINCT versions.name || ':' || version AS id,
+      commits.run FROM commits JOIN versions ON versions.id = of
+      WHERE commits.name IN (SELECT value FROM json_each(?))`, JSON.stringify(names)))
+    const byId = Map.groupBy(rows, ({ id }) => String(id))
+    return new Map([...byId].map(([id, own]) => [id, own.map(({ run }) => String(run))]))
   }
 
   /** The digests of the versions whose manifests are here. */

@@ -92,14 +92,19 @@ function withVersion<T>(
   wanted: Wanted, { holder, journal, isRemote }: Caller, work: (registry: Registry, version: Version) => T,
 ): T {
   const { parent, reference, project } = wanted
-  const own = isBucketDir(parent)
-    ? String(sourceOf(parent).download({ is: 'version', ...wanted, holder, use: { journal } }))
-    : journal === '' ? reference : blockOn((isRemote ? askHead : awaitEarlierCalls)(wanted, journal))
+  let own = reference
+  let run: string | undefined
+  if (isBucketDir(parent)) {
+    own = String(sourceOf(parent).download({ is: 'version', ...wanted, holder, use: { journal } }))
+  } else if (journal !== '') {
+    if (isRemote) own = blockOn(askHead(wanted, journal))
+    else run = blockOn(awaitEarlierCalls(wanted, journal))
+  }
   // A store that cannot be read is not an empty one.
   const exists = own !== '' && statSync(join(storeOf(parent), REGISTRY_FILE), { throwIfNoEntry: false })
   const registry = exists ? openRegistry(parent) : null
   try {
-    const version = registry?.find(own, project) ?? null
+    const version = registry?.find(own, project, run) ?? null
     if (version === null) {
       throw new RankzeroError('USAGE', `version ${JSON.stringify(reference)} not found in ${parent}`,
         'see rankzero artifacts list')
@@ -110,7 +115,7 @@ function withVersion<T>(
   }
 }
 
-function blockOn(waits: Generator<number, string>): string {
+function blockOn<T>(waits: Generator<number, T>): T {
   for (;;) {
     const next = waits.next()
     if (next.done === true) return next.value

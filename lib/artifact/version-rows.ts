@@ -9,11 +9,19 @@ import type { Published } from './oci/layout.ts'
 import type { RegistryFile } from './registry-file.ts'
 import type { Version } from './types.ts'
 
-/** The number of the project's newest complete version that is not abandoned. */
-export const latestOf = (file: RegistryFile, project: string, name: string): number | null => file.number(
-  `SELECT version FROM versions WHERE name = ? AND project = ? AND missing = '[]' AND removed IS NULL
-    AND version NOT IN (SELECT version FROM tags WHERE name = ? AND key = ?)
-    ORDER BY ${file.isMirror ? 'at DESC,' : ''} version DESC LIMIT 1`, name, project, name, ABANDONED_TAG)
+/** A condition on `versions` and its values: if there is a run, it has logged this complete version. */
+const loggedBy = (run: string | undefined): [sql: string, ...values: Value[]] => run === undefined ? ['true']
+  : [`missing = '[]' AND id IN (SELECT of FROM commits WHERE run = ?)`, run]
+
+/** The number of the project's newest complete version that is not abandoned. `run`: among its versions. */
+export function latestOf(file: RegistryFile, project: string, name: string, run?: string): number | null {
+  const [isLogged, ...values] = loggedBy(run)
+  return file.number(
+    `SELECT version FROM versions WHERE name = ? AND project = ? AND missing = '[]' AND removed IS NULL
+      AND version NOT IN (SELECT version FROM tags WHERE name = ? AND key = ?) AND ${isLogged}
+      ORDER BY ${file.isMirror ? 'at DESC,' : ''} version DESC LIMIT 1`,
+    name, project, name, ABANDONED_TAG, ...values)
+}
 
 export const nextNumber = (file: RegistryFile, name: string): number => 1 + Math.max(
   file.number('SELECT max(version) FROM versions WHERE name = ?', name) ?? 0, file.isMirror ? UNNUMBERED : 0)
@@ -23,12 +31,16 @@ export const aliasedBy = (file: RegistryFile, project: string, name: string, ali
   file.number(`SELECT max(version) FROM aliases JOIN versions USING (name, version)
     WHERE name = ? AND alias = ? AND project = ?`, name, alias, project)
 
-export const lookupOf = (file: RegistryFile): Lookup<Version> => ({
-  projectsOf: (name) => file.all('SELECT DISTINCT project FROM versions WHERE name = ?', name)
-    .map(({ project }) => String(project)),
+/** `run`: for the `own` lookup of `resolveReference`. */
+export const lookupOf = (file: RegistryFile, run?: string): Lookup<Version> => ({
+  projectsOf(name) {
+    const [isLogged, ...values] = loggedBy(run)
+    return file.all(`SELECT DISTINCT project FROM versions WHERE name = ? AND ${isLogged}`, name, ...values)
+      .map(({ project }) => String(project))
+  },
   find(project, name, which) {
     const version = typeof which === 'number' ? which
-      : which === LATEST ? latestOf(file, project, name) : aliasedBy(file, project, name, which)
+      : which === LATEST ? latestOf(file, project, name, run) : aliasedBy(file, project, name, which)
     return versionsWhere(file, 'name = ? AND version = ? AND project = ?', name, version, project)[0] ?? null
   },
 })

@@ -6,7 +6,7 @@
  */
 import { mkdirSync, statSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
-import { digestIn, digestReference, isExact } from '../artifact/core-names.ts'
+import { digestIn, digestReference, isExact, isLatest } from '../artifact/core-names.ts'
 import { resolveReference } from '../artifact/core-projects.ts'
 import { isThere } from '../artifact/index.ts'
 import { ANSWER_POLL_MS, AGGREGATOR_ABSENT_MS, ASSET_SEND_MS } from '../artifact/limits.ts'
@@ -17,6 +17,7 @@ import {
   hexOf,
   idOf,
   lookupOf,
+  lookupOfRun,
   type RemoteIndex,
   type Reservation,
 } from '../artifact/remote/core-index.ts'
@@ -53,7 +54,7 @@ export async function fetchVersion(store: RunStore, wanted: Wanted): Promise<str
 
 const isUploading = ({ lost, isIncomplete }: Reservation): boolean => !lost && !isIncomplete
 
-function resolve(index: RemoteIndex, { reference, project }: Wanted, owner?: string): Reservation | null {
+function resolve(index: RemoteIndex, { reference, project }: Wanted, job?: Answer): Reservation | null {
   const [digest, { entries, pending = [] }] = [digestIn(reference), index]
   const all = [...entries, ...pending]
   if (digest !== undefined) return all.find(({ manifest }) => hexOf(manifest) === digest) ?? null
@@ -61,9 +62,16 @@ function resolve(index: RemoteIndex, { reference, project }: Wanted, owner?: str
   const view = structuredClone(index)
   addEntries(
     view,
-    pending.filter((one) => owner !== undefined && one.owner === owner && isUploading(one)),
+    pending.filter((one) => job?.owner !== undefined && one.owner === job.owner && isUploading(one)),
   )
-  return resolveReference(reference, lookupOf(view), project)
+  const own = job?.run === undefined ? undefined : lookupOfRun(view, job.run)
+  return resolveReference(reference, lookupOf(view), project, own)
+}
+
+/** Whether it asks for the newest version of a name that several runs have logged. */
+function dependsOnRun({ entries }: RemoteIndex, { reference }: Wanted, found: Reservation | null): boolean {
+  const runs = entries.flatMap((one) => (one.name === found?.name ? (one.runs ?? []) : []))
+  return isLatest(reference) && new Set(runs).size > 1
 }
 
 class VersionFetch {
@@ -133,7 +141,9 @@ class VersionFetch {
         digestIn(one.version ?? ''),
       )
       if (isUnsure && (hasUnnumbered || index.pending?.some(mayCount))) return null
-      this.#target = resolve(index, wanted, this.#job?.owner)
+      this.#target = resolve(index, wanted, this.#job)
+      if (isUnsure && this.#job === undefined && dependsOnRun(index, wanted, this.#target))
+        this.#timeout.warn(NO_AGGREGATOR.why)
       // In an outage, `wait()` returns a digest that only the aggregator can bring to the index.
       if (isUnsure && this.#target === null && digestIn(wanted.reference) !== undefined) return null
     }

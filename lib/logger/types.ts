@@ -340,7 +340,8 @@ export interface Run<Config extends object = Record<string, unknown>> {
   /**
    * Records an input of this run, for lineage. It waits for the complete versions of that name that the run
    * has logged earlier on this node.
-   * @param reference An artifact version, such as `digits:latest`, or a URI.
+   * @param reference An artifact version, such as `digits:3`, or a URI. `digits` and `digits:latest` mean
+   *   this run's newest version if it has logged one, or else the project's.
    * @returns A directory of read-only links to the files, or null, with a warning, if the version does not
    *   exist.
    * @throws RankzeroError if the version is damaged, or cannot be found or fetched for a minute.

@@ -19,6 +19,8 @@ export interface Answer {
   stalled?: string | undefined
   /** To `use()`, from the agent: it has no aggregator, and its node has no open `artifact()` call. */
   isAlone?: true | undefined
+  /** To `use()`: the ID of the run, which the caller may not know yet. */
+  run?: string | undefined
   /** To `use()` in a directory: the digest of the version's files. */
   content?: string | undefined
   /** To `use()` in a bucket: the owner of this job's reservations. */

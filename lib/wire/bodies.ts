@@ -248,7 +248,7 @@ const question = z.object({ instance: id, ask: questionId, reference: maybeText,
 const answer = z.object({
   instance: id, to: questionId, version: z.optional(z.nullable(z.string())), warning: maybeText,
   isProvisional: z.optional(z.literal(true)), content: maybeText, owner: maybeText,
-  progress: z.optional(z.number()), stalled: maybeText,
+  progress: z.optional(z.number()), stalled: maybeText, run: maybeText,
 })
 
 const digest = text.check(z.regex(/^[0-9a-f]{64}$/, 'is not a digest'))

@@ -16,7 +16,7 @@ import { awaitEarlierCalls } from '../../lib/artifact/ask-head.ts'
 import { digestReference } from '../../lib/artifact/core-names.ts'
 import { contentPath, keep } from '../../lib/artifact/index.ts'
 import { collectRemote } from '../../lib/artifact/remote/gc.ts'
-import { completeVersion, offersOf } from '../../lib/artifact/remote/push.ts'
+import { completeVersion, offersOf, pushVersions } from '../../lib/artifact/remote/push.ts'
 import { Uploader } from '../../lib/artifact/remote/uploader.ts'
 import { ARTIFACTS_FOLDER } from '../../lib/base/bucket-dir.ts'
 import { sleep } from '../../lib/base/clock.ts'
@@ -25,7 +25,7 @@ import { digestsOf } from '../../lib/bucket/contents.ts'
 import { fetchVersion } from '../../lib/bucket/fetch-version.ts'
 import type { LedgerUploader } from '../../lib/bucket/index.ts'
 import { Numbers } from '../../lib/bucket/numbers.ts'
-import { withRegistry } from '../../lib/bucket/registry.ts'
+import { fetchRegistry, withRegistry } from '../../lib/bucket/registry.ts'
 import { RunStore } from '../../lib/bucket/store.ts'
 import { parseRule } from '../../lib/config/core-rules.ts'
 import type { Entry } from '../../lib/ledger/index.ts'
@@ -40,6 +40,7 @@ import { MemoryStore } from '../bucket/memory-store.ts'
 import { scratch } from '../journal/helpers.ts'
 import { Desk, MemoryLedger } from '../state/desk.ts'
 import { Trainer } from '../state/resume-desk.ts'
+import { said } from './kit.ts'
 
 const TICK_MS = 500
 const FOREVER_MS = 180_000
@@ -242,16 +243,27 @@ export class World {
       holder: 0,
       use: { journal },
     } as const
-    const exact = await (this.#bucket
-      ? fetchVersion(this.store(machine), wanted)
-      : follow(awaitEarlierCalls(wanted, journal)))
+    const exact = this.#bucket ? await fetchVersion(this.store(machine), wanted) : reference
+    const run = this.#bucket ? undefined : await follow(awaitEarlierCalls(wanted, journal))
     return withRegistry(parent, (registry) => {
-      const found = exact ? registry.find(exact, PROJECT) : null
+      const found = exact ? registry.find(exact, PROJECT, run) : null
       if (found === null) return null
       trainer.say(Kind.artifact, { use: reference, version: `${found.name}:${found.version}` })
       const paths = digestsOf(registry.files(found)).map((sha256) => contentPath(parent, { sha256, size: 0 }))
       return paths.map((path) => readFileSync(path, 'utf8')).join('+')
     })
+  }
+
+  /** Another run of the project logs one file as `ckpt`. */
+  async saveInOtherRun(text: string): Promise<void> {
+    vi.advanceTimersByTime(1)
+    const machine = this.machine()
+    const [{ parent }, store] = [machine, this.store(machine)]
+    const files = [{ path: 'weights', rank: 0, ...keep(parent, Buffer.from(text)) }]
+    const version = said(files, { name: 'ckpt', run: 'other', project: PROJECT, at: Date.now() })
+    if (this.#bucket) await fetchRegistry(store)
+    const offers = withRegistry(parent, (registry) => offersOf(registry, [registry.commit(version)]), true)
+    if (this.#bucket) await pushVersions(this.#uploader(store), offers)
   }
 
   /** Keeps the last version of each name, and what is in use. */
@@ -369,7 +381,7 @@ async function diskIdle(): Promise<void> {
 }
 
 /** Like `blockOn` in artifact/use.ts, without blocking the thread. */
-async function follow(waits: Generator<number, string>): Promise<string> {
+async function follow<T>(waits: Generator<number, T>): Promise<T> {
   for (;;) {
     const next = waits.next()
     if (next.done === true) return next.value

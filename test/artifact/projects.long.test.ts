@@ -112,3 +112,43 @@ console.log(text, artifacts().find('ckpt').project)`, 'use.mjs')]
   writeFileSync(place.env['RANKZERO_CONFIG'], '{ "project": "a" }')
   expect([await output(...python('')), await output(...node(''))]).toEqual(['a a\n', 'a a\n'])
 })
+
+it('gives a resumed run its own newest version, in each client and drop-in', async () => {
+  const place = new Place()
+  onTestFinished(() => place.dispose())
+  const dist = resolve(import.meta.dirname, '../../dist')
+  const output = async (key: string, ...argv: string[]): Promise<string> => {
+    const env = { ...envOf(place), RANKZERO_KEY: key, RANKZERO_RESUME: 'allow' }
+    const { code, stdout, stderr } = await place.run(argv, env)
+    expect(code, stderr).toBe(0)
+    return stdout
+  }
+  const python = (key: string, code: string): Promise<string> => output(key, PYTHON, script(place, `
+import glob, json, pathlib, rankzero
+def show(path): print(open(glob.glob(path + "/*")[0]).read())
+${code}`))
+  // Each version precedes its state.
+  await python('a', `run = rankzero.init(project="p")
+for epoch in range(4):
+    run.log({"loss": 1}, step=epoch)
+    run.artifact("ckpt", b"a%d" % epoch, step=epoch)
+    pathlib.Path("state%d" % epoch).write_text(json.dumps(run.state_dict()))`)
+  await python('b', 'rankzero.init(project="p").artifact("ckpt", b"b")')
+  await python('a', `run = rankzero.init(project="p")
+run.load_state_dict(json.load(open("state1")))
+for epoch in (2, 3): run.log({"loss": 2}, step=epoch)`)
+  const native = 'show(rankzero.init(project="p").use("ckpt"))'
+  expect(await python('c', native)).toBe('b\n')
+  expect(await python('a', native)).toBe('a1\n')
+  expect(await python('a', `import rankzero.wandb as wandb
+wandb.init(project="p")
+show(wandb.use_artifact("team/p/ckpt:latest").download())`)).toBe('a1\n')
+  expect(await python('a', `import rankzero.comet as comet
+comet.start(project_name="p").get_artifact("ckpt").download("comet")
+show("comet")`)).toBe('a1\n')
+  expect(await output('a', process.execPath, script(place, `
+import { readdirSync, readFileSync } from 'node:fs'
+import { init } from '${dist}/index.js'
+const path = init({ project: 'p' }).use('ckpt')
+console.log(readFileSync(path + '/' + readdirSync(path)[0], 'utf8'))`, 'use.mjs'))).toBe('a1\n')
+})

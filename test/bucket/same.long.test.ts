@@ -47,6 +47,19 @@ describe.each(['directory', 'bucket'])('%s', (kind) => {
     expect(await abandoned()).toEqual([false, false, false])
   })
 
+  it("a run gets its own newest version in each role, and other runs the project's", async (context) => {
+    const { machine } = begin(context)
+    const job = async (line: string, flags: string[] = []) => (await machine()).script([line], flags)
+    await job('run.artifact("ckpt", b"own").wait()', RESUME)
+    await job('run.artifact("ckpt", b"other").wait()')
+    const use = 'print(read("ckpt"))'
+    expect([await job(use, RESUME), await job(use, EVAL), await job(use)]).toEqual([
+      'own\n',
+      'own\n',
+      'other\n',
+    ])
+  })
+
   it("does not find another project's artifact by a bare name", async (context) => {
     const { machine } = begin(context)
     await (await machine()).script(['run.artifact("net", b"a").wait()'], ['--project', 'vision'])

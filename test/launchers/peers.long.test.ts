@@ -247,6 +247,18 @@ it('a node finds the run after the head node has finished', async (context) => {
 })
 
 describe('with a key', () => {
+  it("get their run's own version, not a newer one of another run", async (context) => {
+    const nodes = await TwoNodes.make(context, 'separate disks')
+    const init = 'import pathlib, sys, rankzero\nrun = rankzero.init()'
+    nodes.write('save.py', `${init}\nrun.artifact("net", sys.argv[1].encode()).wait()`)
+    nodes.write('use.py', `${init}\nprint(next(pathlib.Path(run.use("net")).iterdir()).read_text())`)
+    for (const key of ['own', 'other'])
+      await nodes.ok(nodes.on(0, wrapped(`python save.py ${key}`, `--key ${key}`)))
+    await nodes.ok(nodes.on(0, 'mkdir -p disk-1/runs; cp -a disk/runs/.assets disk-1/runs/'))
+    const resumed = wrapped(`${BY_HAND} python use.py`, `--key own --resume allow ${DECLARED}`)
+    expect((await nodes.ok(...nodes.onBoth(resumed))).map(({ stdout }) => stdout)).toEqual(['own\n', 'own\n'])
+  })
+
   it.for(['--key k', '--key k --resume allow'])(
     'a second job exits before its command: %s',
     async (key, context) => {

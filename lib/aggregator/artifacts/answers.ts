@@ -37,7 +37,7 @@ const notStored = (why: string): Result => ({
 })
 
 export class Answers implements Part {
-  readonly #run: Pick<VersionsOptions, 'state' | 'uploader'>
+  readonly #run: Pick<VersionsOptions, 'run' | 'state' | 'uploader'>
   readonly #versions: Versions
   readonly #requesters = new Map<string, Requester>()
   /** When an agent last reported that it is reading the files of a version. */
@@ -45,7 +45,7 @@ export class Answers implements Part {
   #isOver = false
   #pushing: NodeJS.Immediate | undefined
 
-  constructor(run: Pick<VersionsOptions, 'state' | 'uploader'>, versions: Versions) {
+  constructor(run: Pick<VersionsOptions, 'run' | 'state' | 'uploader'>, versions: Versions) {
     this.#run = run
     this.#versions = versions
   }
@@ -107,7 +107,7 @@ export class Answers implements Part {
         const result =
           typeof to === 'number' ? this.#resultOf(instance, to, open.since) : this.#resolve(instance, open)
         if (result === null) continue
-        answers.push({ ...result, to, instance })
+        answers.push({ ...result, to, instance, ...(typeof to === 'string' && { run: this.#run.run }) })
         if (!result.isProvisional) questions.delete(to)
       }
       if (questions.size === 0) this.#requesters.delete(instance)

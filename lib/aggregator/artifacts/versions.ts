@@ -139,7 +139,7 @@ export class Versions implements Part {
 
   /** The answer to a `use()` of this process. Null: not yet. */
   resolve(instance: string, { reference = '', project }: Question): Omit<Answer, 'to'> | null {
-    const { state, session } = this.#options
+    const { run, state, session } = this.#options
     // A rewind moves `latest`.
     if (state.timeline.awaitsCut && !isExact(reference)) return null
     this.#markAbandoned()
@@ -148,7 +148,7 @@ export class Versions implements Part {
     }
     try {
       const registry = hasRegistry(this.#parent) ? this.#registry ??= openRegistry(this.#parent) : null
-      const found = registry?.find(reference, project)
+      const found = registry?.find(reference, project, run)
       if (!registry || !found) return { version: null }
       // All ranks ask for the same version.
       if (this.#content?.[0] !== found.digest) {

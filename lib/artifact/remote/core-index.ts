@@ -36,6 +36,8 @@ export interface Entry {
   tags: Record<string, string>
   /** Each with the time at which it was moved here. */
   aliases: [alias: string, at: number][]
+  /** The runs that have logged it. Earlier releases did not write it. */
+  runs?: string[]
   /** Another run has logged the same files, so no rewind abandons it. */
   isShared?: true
 }
@@ -51,6 +53,8 @@ export interface Removal {
   why: string
   /** The owner of a reservation that was never completed. */
   lostBy?: string
+  /** As in its entry. */
+  runs?: string[]
 }
 
 export interface RemoteIndex {
@@ -145,6 +149,17 @@ export const byAge = (a: Pick<Entry, 'at' | 'version'>, b: typeof a): number =>
 export const lookupOf = ({ entries }: RemoteIndex): Lookup<Entry> => lookupIn(entries.toSorted(byAge),
   (entry, which) => which === LATEST ? !isAbandoned(entry) : entry.aliases.some(([alias]) => alias === which))
 
+/** The `own` lookup of `resolveReference`. */
+export function lookupOfRun(index: RemoteIndex, run: string): Lookup<Entry> {
+  const isOwn = ({ runs }: Entry | Removal): boolean => runs?.includes(run) === true
+  const entries = index.entries.filter(isOwn)
+  return {
+    ...lookupOf({ ...index, entries }),
+    projectsOf: (name) => [...entries, ...index.removed.filter(isOwn)]
+      .flatMap((one) => one.name === name ? one.project ?? [] : []),
+  }
+}
+
 /**
  * Takes `net`, `net:3`, `net:production` or `vision/net`. `project`: the caller's.
  * @throws RankzeroError NO_SUCH_ARTIFACT or USAGE.
@@ -176,6 +191,10 @@ export function moveAlias({ entries }: RemoteIndex, target: Entry, alias: string
 export const movedAt = (entries: readonly Entry[], target: Entry, alias: string): number =>
   siblingsOf(entries, target).flatMap(({ aliases }) => aliases).find(([other]) => other === alias)?.[1] ?? 0
 
+function addRuns(entry: Entry, { runs = [] }: Entry): void {
+  if (runs.length > 0) entry.runs = [...new Set([...entry.runs ?? [], ...runs])]
+}
+
 /**
  * Adds versions of a local store, and returns them as the bucket has them. A version keeps its local number
  * if that is free, and otherwise gets the one after the highest.
@@ -205,6 +224,7 @@ export function addEntries(index: RemoteIndex, offered: readonly Entry[]): Entry
       take(entry)
     }
     entry.tags = offer.tags
+    addRuns(entry, offer)
     if (offer.metrics !== undefined) entry.metrics = offer.metrics
     for (const [alias, at] of offer.aliases) moveAlias(index, entry, alias, at)
     return entry
@@ -220,6 +240,7 @@ export function reserveNumber(index: RemoteIndex, offer: Reservation): number {
   if (entry) for (const [alias, at] of offer.aliases) moveAlias(index, entry, alias, at)
   if (reserved) reserved.aliases = [...new Map([...reserved.aliases, ...offer.aliases])]
   if (offer.isShared) for (const one of [entry, reserved]) if (one) one.isShared = true
+  for (const one of [entry, reserved]) if (one) addRuns(one, offer)
   const isOwn = reserved?.owner === offer.owner
   if (reserved && (isOwn ? (offer.job ?? 0) >= (reserved.job ?? 0) : reserved.lost)) {
     Object.assign(reserved, { owner: offer.owner, job: offer.job, lost: undefined })

@@ -96,6 +96,7 @@ class Collector {
     const versions = [...await versionsOf(this.#store, index, index.entries, this.#configs), ...stopped]
     const verdicts = judge(versions, { now, rules, project, needs, order: byAge })
     const going = new Set<string>()
+    const published = new Map(index.entries.map((entry) => [hexOf(entry.manifest), entry]))
     for (const verdict of verdicts) {
       const { name, version, digest, aliases, state, run } = verdict.version
       const isInScope = (project ?? verdict.version.project) === verdict.version.project
@@ -107,7 +108,8 @@ class Collector {
       const why = verdict.rule?.text ?? (isOrphan ? 'its run was deleted' : '--assets-of')
       const removal = { name, project: verdict.version.project, version, digest, at: now, who, why }
       const isLost = state === 'incomplete' && verdict.version.missing.length === 0
-      index.removed.push({ ...removal, ...isLost && { lostBy: run } })
+      const loggers = published.get(digest)?.runs
+      index.removed.push({ ...removal, ...isLost && { lostBy: run }, ...loggers && { runs: loggers } })
     }
     index.entries = index.entries.filter((entry) => !going.has(idOf(entry)))
     index.pending &&= index.pending.filter((entry) => !going.has(idOf(entry)))

@@ -14,8 +14,10 @@ import type { Uploader } from './uploader.ts'
 
 /** The versions as entries of an index, with their local numbers. */
 export function offersOf(registry: Registry, versions: readonly Version[]): Entry[] {
+  const runs = registry.runsOf(versions.map(({ name }) => name))
   return versions.map(({ name, project, version, digest, at, files, bytes, tags, aliases, ...more }) => ({
     name, project, version, at, files, bytes, tags, ...describe(registry.parent, digest),
+    runs: runs.get(idOf({ name, version })) ?? [],
     ...more.metricsVerified && { metrics: more.metrics },
     aliases: aliases.map((alias) => [alias, registry.movedAt(name, version, alias)]),
     inputs: Object.fromEntries(more.used.flatMap((input) => {

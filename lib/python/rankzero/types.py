@@ -282,7 +282,9 @@ class Run:
         It waits for the complete versions of that name that the run has logged earlier on this node.
 
         Args:
-            reference: A version, such as `digits`, `digits:3` or `digits:latest`, or a URI.
+            reference: A version, such as `digits`, `digits:3` or `digits:latest`, or a URI. `digits` and
+                `digits:latest` mean this run's newest version if it has logged one, or else the
+                project's.
 
         Returns:
             A directory of read-only links into the store, or the path of a `file:` URI. None for a remote

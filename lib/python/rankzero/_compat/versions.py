@@ -249,7 +249,11 @@ def find(run: Run, project: str | None, name: str, which: Any) -> Version:
     full = name if project is None else "%s/%s" % (project, name)
     if isinstance(which, str):
         return Version(run, facts=_describe(run, "%s:%s" % (full, safe_alias(which))))
-    numbers = _describe(run, full)["numbers"]
+    try:
+        numbers = _describe(run, full)["numbers"]
+    except LookupError:
+        # None of the run's own versions may be left, while the project has others.
+        numbers = _describe(run, full, as_run=False)["numbers"]
     if not 0 <= which < len(numbers):
         raise LookupError("%s has only %d versions: see `rankzero artifacts list`" % (name, len(numbers)))
     return Version(run, facts=_describe(run, "%s:%d" % (full, numbers[which])))
@@ -268,8 +272,8 @@ def split(reference: str) -> tuple[list[str], str]:
     return path.split("/"), which or "latest"
 
 
-def _describe(run: Run, reference: str) -> dict[str, Any]:
+def _describe(run: Run, reference: str, as_run: bool = True) -> dict[str, Any]:
     """Raises LookupError if there is no such version, and RankzeroError if there may be one."""
     from .._logger.look_up import look_up  # Lazy, for a fast start-up.
 
-    return dict(look_up(run, staging.runs_directory(run), "version", reference))
+    return dict(look_up(run, staging.runs_directory(run), "version", reference, as_run))

@@ -9,11 +9,14 @@ from ..types import Run
 from .projects import project_of
 
 
-def look_up(run: Run, directory: str, what: str, reference: str) -> Any:
-    """Raises LookupError if there is no such version, and RankzeroError if there may be one."""
+def look_up(run: Run, directory: str, what: str, reference: str, as_run: bool = True) -> Any:
+    """Raises LookupError if there is no such version, and RankzeroError if there may be one.
+
+    With `as_run=False`, `latest` is the project's, and earlier calls of the run are not awaited.
+    """
     project = project_of(run)
     scope = [] if project is None else ["--project=%s" % as_native(project)]
-    caller: list[str] = getattr(run, "_caller_flags", list)()
+    caller: list[str] = getattr(run, "_caller_flags", list)() if as_run else []
     try:
         return ask_json(["--what", what, "--dir", directory, *scope, *caller, "--", as_native(reference)])
     except RankzeroError as error:
