@@ -7,7 +7,7 @@ import { drainFacts } from '../state/session-facts.ts'
 import type { EndRequest } from '../wire/index.ts'
 import type { OpenRun } from './start.ts'
 
-const DERIVED_NOTES = new Set<string | null>(['outbox', 'summary', 'cut'])
+const DERIVED_NOTES = new Set<string | null>(['outbox', 'summary', 'cut', 'retraining'])
 
 export class EndWatch {
   readonly #run: OpenRun

@@ -46,7 +46,7 @@ function standingEnd({ roster }: ServedRun['state']): number | undefined {
 /** Exits, verdicts on rank conflicts and rewinds come first, because the rows depend on them. */
 async function closeAllRows({ state, committer, clock, parts }: ServedRun, deadline: number): Promise<void> {
   for (;;) {
-    if (state.timeline.unresolved.size > 0) await parts.rewinder.finishAll(deadline)
+    if (state.timeline.dueCount > 0) await parts.rewinder.finishAll(deadline)
     const ends = silentMembers(state, clock())
     // Before the last rows go to backends, which may need a total as their x.
     if (ends.length === 0) await parts.rates?.catchUp()

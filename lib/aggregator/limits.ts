@@ -126,6 +126,8 @@ export const MATCH_UNSTORED_BYTES = 64 * 1024
 export const MATCH_WAITING_BYTES_MAX = 128 * MiB
 /** Timeouts of waiting frames are checked this often (ms). */
 export const MATCH_POLL_MS = 100
+/** A call that waits to see whether training follows a load is looked at this often (ms). */
+export const MATCH_LOAD_POLL_MS = 100
 /** The first calls of a process do not show yet which of its names are optional or rare. */
 export const MATCH_FIRST_CALLS = 64
 /** Rows that are remembered as taken by a call that the lowest rank did not make. */

@@ -128,6 +128,9 @@ class Copier {
       // A process that logs nothing has only the time to show where its state belongs.
       const isSilent = member.unpack().firstLoggedAt === Infinity
       if (this.#beyond.has(member) || (isSilent && this.#kept.isOver(member, time))) return
+    } else if (kind === Kind.facts) {
+      // It shows where the evaluation of a state ended.
+      if (this.#beyond.has(member) || jsonOf(body)['isTraining'] !== true) return
     } else if (kind !== Kind.define) return
     this.#copies.payload(member, kind, time, body)
   }

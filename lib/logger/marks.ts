@@ -12,8 +12,11 @@ export interface Marked {
 }
 
 export class Marks {
-  /** The job has other ranks, or this is a child. Otherwise only metrics are marked, for later children. */
-  hasPeers = false
+  /**
+   * The job has other ranks, this is a child, or it has loaded a state. Otherwise only metrics are marked,
+   * for later children.
+   */
+  marksMedia = false
   /** The last step that the script has passed. */
   namedStep = NO_STEP
   /** The step of the last marked call. */
@@ -27,7 +30,7 @@ export class Marks {
 
   /** For a histogram, a confusion matrix or a file without a step that has got `step`. */
   ofMedia(step: number): Marked {
-    if (!this.hasPeers) return {}
+    if (!this.marksMedia) return {}
     const isAttached = step === this.#markedStep && step !== this.namedStep
     return { call: isAttached ? markOf(Placement.attached) : this.ofValues(step) }
   }
@@ -39,7 +42,7 @@ export class Marks {
 
   /** For a record that only refers to the current `step`. It has a mark if a marked call has counted it. */
   ofCurrent(step: number): Marked {
-    const isCounted = this.hasPeers && this.#markedStep !== NO_STEP && step !== this.namedStep
+    const isCounted = this.marksMedia && this.#markedStep !== NO_STEP && step !== this.namedStep
     return isCounted ? { call: markOf(Placement.attached) } : {}
   }
 

@@ -257,8 +257,9 @@ export class Recorder {
       if (states.isOwn(state)) {
         this.#shapes.bests.rewindTo(state)
         this.continueFrom(state, states)
+        this.marks.marksMedia = true
       }
-      return this.#payload(Kind.resume, { state: text, awaits: 'value' })
+      return this.#payload(Kind.resume, { state: text, awaits: 'value', followsLineage: true })
     })
   }
 

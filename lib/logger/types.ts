@@ -440,8 +440,8 @@ export interface Run<Config extends object = Record<string, unknown>> {
    */
   stateDict(): StateDict
   /**
-   * Rewinds every metric, histogram and image of this role to the moment of a state, once training
-   * continues with the next value of the run's most frequent metric. Calls without a step continue from the
+   * Rewinds every metric, histogram and image of this role to the moment of a state, once the training's
+   * metrics are logged at two steps. Evaluations of the state stay. Calls without a step continue from the
    * state. A call on one rank is enough. A state of another run or role changes nothing, and prints one line.
    * @param state What `stateDict()` returned, on any rank.
    */

@@ -128,7 +128,7 @@ export class WorkerRun implements Run {
 
   constructor(facts: RunFacts, journal: JournalWriter, keeper: AgentKeeper) {
     const recorder = new Recorder(journal, () => this.#tell(), facts.mesh)
-    recorder.marks.hasPeers = facts.worldSize > 1 || facts.open.source === 'child'
+    recorder.marks.marksMedia = facts.worldSize > 1 || facts.open.source === 'child'
     recorder.open(facts.open, facts.described)
     this.rank = facts.rank
     this.worldSize = facts.worldSize

@@ -47,6 +47,8 @@ export const TAIL_SINGLE_BATCHES = 128
 export const AXIS_VALUES_KEPT = 4096
 /** The ledger is read from this long (ms) before a state was taken: ranks ahead and clock errors are less. */
 export const STATE_MARGIN_MS = 60_000
+/** The calls of an earlier attempt that are read to find the metrics of its training step. */
+export const TAIL_CALLS_MAX = 200_000
 /** A reader reports an unusable snapshot of at least this many entries. Fewer are replayed quickly. */
 export const REPLAY_TOLD_ENTRIES = 8192
 

@@ -1,14 +1,15 @@
 /**
- * Where calls without a step continue from a state that cannot say: its process had logged nothing, or the
- * aggregator may have moved its calls to the steps of a lower rank.
+ * Where calls without a step continue from a state that cannot say: its process had logged nothing, had
+ * yet to log its last update, or had its calls moved to the steps of a lower rank.
  */
 import { present } from '../base/assert.ts'
+import { greatest } from '../base/extremes.ts'
 import type { Ledger } from '../ledger/index.ts'
 import { Placement, placementOf } from '../record/call-mark.ts'
 import type { RunState } from '../record/run-state.ts'
 import type { State } from '../state/index.ts'
 import type { Member } from '../state/model.ts'
-import { ANY_PASS, axesOf, axisOf, floorOf, type LimitOf } from '../state/rewinds/axes.ts'
+import { ANY_PASS, axesOf, axisOf, floorOf, isAutomatic, type LimitOf } from '../state/rewinds/axes.ts'
 import { ownFamilies } from '../state/rows/rates.ts'
 import { limitOf } from '../state/rows/surviving.ts'
 import { cutAtStates } from './rewind/by-state.ts'
@@ -43,6 +44,8 @@ export function* nextStepAt(
   const isDoubtful = cut.saved.isDoubtful === true
   if (saved.step !== null) {
     const saver = present(members.list[cut.saved.member], 'a cut names a process of its run')
+    if (saved.rank === undefined)
+      return { step: afterEvaluation(scope, saver, cut.saved.time, saved.step), isDoubtful }
     return { step: yield* afterCounted(scope, saver, saved.step), isDoubtful }
   }
   const ofRank = limitsOf((member) => member.rank?.rank === rank)
@@ -55,6 +58,19 @@ const limitsOf =
   (isWanted: (member: Member) => boolean): LimitOf =>
   (family, member, pass) =>
     pass === ANY_PASS || isWanted(member) ? limitOf(family, member, pass) : -1
+
+/** After it saved at `time`, the saver may have logged values of the same weights at its `counted` step. */
+function afterEvaluation({ families }: Scope, saver: Member, time: number, counted: number): number {
+  const pass = saver.turns.findLastIndex((turn) => turn.time < time) + 1
+  const tops = families
+    .filter((family) => !isAutomatic(family))
+    .flatMap((family) =>
+      stretchesOf(family, (launch) => launch === saver.launch)
+        .filter((one) => one.member === saver && one.pass === pass && one.steps.has(counted))
+        .map(({ steps }) => steps.floor(limitOf(family, saver, pass)) + 1),
+    )
+  return greatest(tops, counted)
+}
 
 /** The step that `saver` has counted applies, unless the rows that survive show that it is off. */
 function* afterCounted(scope: Scope, saver: Member, counted: number): Generator<void, number> {

@@ -110,9 +110,12 @@ export interface Bodies {
   }
   /**
    * `rule` and `awaits` are absent in records of earlier versions, which are read as before. A state applies
-   * at the process's next optimizer step (`isTraining`) or, with `value`, at the most frequent metric.
+   * at the process's next optimizer step (`isTraining`) or, with `value`, once its metrics show training.
+   * With `followsLineage`, it also applies once training continues from a state that was taken after it.
    */
-  resume: { step: number; metrics?: string[]; rule?: 2 } | { state: string; awaits?: 'update' | 'value' }
+  resume:
+    | { step: number; metrics?: string[]; rule?: 2 }
+    | { state: string; awaits?: 'update' | 'value'; followsLineage?: true }
   /**
    * `pending`: steps and names of calls that precede the moment and are written later. If a state has several
    * records, the last one is its moment.
@@ -122,6 +125,8 @@ export interface Bodies {
     pending?: [step: number, names: string[]][]
     /** The optimizer steps that the process has made. Absent if they are not counted. */
     updates?: number
+    /** The process will report its next optimizer step (`isTraining`). */
+    awaits?: 'update'
   }
   /** Points that log() accepted and that no room was left for, since the last such record. */
   lost: { points: Record<string, number>; cause: string }
@@ -147,7 +152,7 @@ export interface Bodies {
     keepsRepeats?: true
     /** The process waits to read what it has logged. */
     isReading?: true
-    /** The process has made an optimizer step since it loaded a state. */
+    /** The process has made an optimizer step since it loaded or took a state. */
     isTraining?: true
     /** Only in a fork's copy of a process, which has no rewinds: the original went back here. */
     startsPass?: true

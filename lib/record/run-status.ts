@@ -410,6 +410,8 @@ export interface RewindStatus {
   time: number
   /** The globs that it was limited to. */
   metrics?: string[]
+  /** The script did not ask for it, but trained earlier steps again. */
+  inferred?: true
 }
 
 export interface ParamStatus {

@@ -99,7 +99,7 @@ export class State {
   ignoresLabels = false
   readonly options: StateOptions
   private readonly catalogue = new Metrics()
-  readonly timeline = new Timeline()
+  readonly timeline = new Timeline(this.roster)
   readonly summaries = new Summaries(this.catalogue)
   readonly rates = new Rates(this.catalogue)
   private readonly repeats = new Repeats(this.catalogue.merges)
@@ -148,6 +148,7 @@ export class State {
       case 'launch': return this.launch(body)
       case 'summary': return this.summaries.apply(body, this.roster.list)
       case 'cut': return this.cut(body)
+      case 'retraining': return this.timeline.retraining(body, this.surroundings())
       case 'skip': return applySkip(this.roster, body)
       case 'ended': return this.ended(body)
       case 'waiting': return addWaiting(this.roster, body, entry.pos)
@@ -362,7 +363,7 @@ export class State {
 
   /** Frees what has been unpacked, unless a rewind that is being resolved holds stretches of it. */
   packArchives(): void {
-    if (this.timeline.unresolved.size === 0) this.archives.pack()
+    if (this.timeline.dueCount === 0) this.archives.pack()
   }
 
   /** For lib/query: what points and rows are named and ordered by. */
@@ -389,6 +390,7 @@ export class State {
 
   private runEnded({ endedAt }: Notes['session'], at: number): void {
     this.present.ended()
+    this.timeline.candidates.ended()
     dropFinishedCalls(this.calls, this.roster.list)
     const members = this.roster.list.length
     this.roster.ends.push({ at: typeof endedAt === 'number' ? endedAt : at, members })

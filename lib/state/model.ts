@@ -14,6 +14,7 @@ import type { Best, Origin } from '../record/index.ts'
 import type { Follows, RunState } from '../record/run-state.ts'
 import type { BlockTable, Linked } from './rows/block-table.ts'
 import type { Pace } from './membership/pace.ts'
+import type { Retrained } from './rewinds/retraining.ts'
 import type { Sample, View } from './rows/reduce.ts'
 import type { StepSet } from './steps.ts'
 import type { Cut, EndedBody, MemberState, Notes } from './types.ts'
@@ -411,12 +412,15 @@ export interface Call {
   time: number
   /**
    * `explicit`: the step applies to the named metrics, or is 0. `bare`: its axis must be found. `state`: a
-   * call of `load_state_dict()`. `legacy`: the record has no `rule` (rewinds/old-rules.ts).
+   * call of `load_state_dict()`. `legacy`: the record has no `rule` (rewinds/old-rules.ts). `inferred`: there
+   * is no call, but the launch retrains steps (rewinds/repeated-steps.ts).
    */
-  rule: 'explicit' | 'bare' | 'state' | 'legacy'
+  rule: 'explicit' | 'bare' | 'state' | 'legacy' | 'inferred'
   state: RunState | null
   /** What it waits for, as in its record. Absent if it applies at once. */
   awaits?: 'update' | 'value'
+  /** As in its record. */
+  followsLineage?: true
 }
 
 /** The steps at which one process logged one shape in one pass. */
@@ -470,6 +474,8 @@ export interface Rewind extends Omit<Call, 'seq'> {
   loads: Map<Member, readonly RunState[]>
   /** How far the step axis that it refers to had come (old-rules.ts); Infinity for the fastest axis. */
   reach: number
+  /** What has shown that training continues. Absent if an optimizer has. */
+  retrained?: Retrained | undefined
   /** Null until its cut is known. */
   resolved: Resolved | null
 }

@@ -61,6 +61,8 @@ export interface Notes {
   summary: SummaryBody
   /** What a rewind discards. Replaces an earlier note about the same call. */
   cut: CutBody
+  /** The metrics that show training after a load, or in a launch that repeats steps. */
+  retraining: RetrainingBody
   skip: { instance: InstanceId; from: number; to: number; points: LostPoints; cause: string }
   ended: EndedBody
   /** A frame whose calls without a step cannot be matched yet. */
@@ -137,6 +139,9 @@ export interface ForkBody extends ForkStatus {
 /** `instance` and `seq`: one call of the rewind. `pos`: the last entry that was taken into account. */
 export interface CutBody { instance: InstanceId; seq: number; pos: number; cut: Cut }
 
+/** `instance` and `seq`: a load, or with seq 0 a process of the launch. `metrics`: ranges of IDs. */
+export interface RetrainingBody extends Omit<CutBody, 'cut'> { metrics: [number, number][] }
+
 /** Metrics are ranges of IDs, as in a seal note, and processes are member indexes. */
 export interface Cut {
   /** The last step that survives of the metrics that are not timed. Null: all of them survive. */
@@ -149,9 +154,9 @@ export interface Cut {
   records: [member: number, seqs: Run[]][]
   /**
    * Who took the state and when, by the aggregator's clock. `isMissing`: its record is not in the ledger.
-   * `isDoubtful`: the cut may keep steps of the next checkpoint.
+   * `isDoubtful`: the cut may keep steps of the next checkpoint. `until`: its weights lasted until this time.
    */
-  saved?: { member: number; time: number; isMissing?: true; isDoubtful?: true }
+  saved?: { member: number; time: number; until?: number; isMissing?: true; isDoubtful?: true }
   /** Values of evaluation jobs that do not rank the run: those after `step`, up to each process's seq. */
   scores?: { step: number; metrics: [number, number][]; members: [member: number, seq: number][] }
   /** The calls of `artifact()` that it abandons. */

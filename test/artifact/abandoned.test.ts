@@ -224,7 +224,7 @@ describe.each(['directory', 'bucket'] as const)('in a %s', (place) => {
         now().load(loaded.state, 'value')
         newest = loaded
         step = loaded.step
-        train(1 + below(3))
+        train(2 + below(3))
       }
       await world.pass(3000)
       expect(await use('ckpt:latest'), `after ${action}`).toBe(newest.text)

@@ -91,7 +91,7 @@ it('marks only the metrics of the only rank', () => {
 it('marks the later parts of a counts record as continued', () => {
   const journal = new MarkedJournal()
   const recorder = new Recorder(journal, () => {})
-  recorder.marks.hasPeers = true
+  recorder.marks.marksMedia = true
   for (const step of [null, 3]) recorder.counts('confusion', 'c', step, [{}, {}])
   expect(journal.calls).toEqual(['0 counted', '0 continued', '3 none', '3 none'])
 })

@@ -3,12 +3,15 @@ import { onTestFinished, vi } from 'vitest'
 import { Committer } from '../../lib/aggregator/commit.ts'
 import { Intake, type Reply } from '../../lib/aggregator/intake.ts'
 import { MatchQueues } from '../../lib/aggregator/matching/match-queues.ts'
+import { checkCut } from '../../lib/query/rewind/core-check.ts'
+import { nextNote, nextRewind } from '../../lib/query/rewind/index.ts'
 import { markOf, Placement } from '../../lib/record/call-mark.ts'
 import { Kind, type Departure, type Origin } from '../../lib/record/index.ts'
 import { State } from '../../lib/state/index.ts'
 import { jsonOf } from '../../lib/state/payload.ts'
+import type { StateOptions } from '../../lib/state/types.ts'
 import { decodeBatch, encodeFrame, type Ack, type Bodies, type FrameType } from '../../lib/wire/index.ts'
-import { MemoryLedger } from '../state/desk.ts'
+import { finish, MemoryLedger } from '../state/desk.ts'
 import { originOf, Sender } from '../state/sender.ts'
 import type { Call } from './jobs.ts'
 
@@ -45,8 +48,10 @@ export class Cluster {
   #intake!: Intake
   #committer!: Committer
   #term = 0
+  readonly #options: Partial<StateOptions>
 
-  constructor(worldSize: number) {
+  constructor(worldSize: number, options: Partial<StateOptions> = {}) {
+    this.#options = options
     if (!vi.isFakeTimers()) vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'] })
     onTestFinished(() => void vi.useRealTimers())
     this.restart()
@@ -54,7 +59,9 @@ export class Cluster {
   }
 
   add(rank: number, more: Partial<Origin>): Worker {
-    const instance = String(this.workers.length + 1).padStart(32, '0')
+    const instance = String(this.workers.length + 1)
+      .padStart(16, '0')
+      .repeat(2)
     const worker = new Worker(originOf(instance, rank, { startedAt: Date.now(), ...more }))
     this.workers.push(worker)
     this.#hello([worker])
@@ -63,9 +70,12 @@ export class Cluster {
 
   /** Kills the aggregator, and starts another from the ledger. */
   restart(): void {
+    // Clearing the timers also resets the clock.
+    const now = Date.now()
     vi.clearAllTimers()
+    vi.setSystemTime(now)
     const { ledger } = this
-    const state = (this.state = new State(OPTIONS))
+    const state = (this.state = new State({ ...OPTIONS, ...this.#options }))
     for (const entry of ledger.list) state.apply(entry)
     const apply: ConstructorParameters<typeof Committer>[1] = (entry, decoded) => {
       state.apply(entry, decoded)
@@ -105,6 +115,24 @@ export class Cluster {
     vi.advanceTimersByTime(ms)
     this.#committer.flush()
     return this
+  }
+
+  /** Stores the notes of rewinds, and then the state's own decisions. */
+  decide(isFinal = false): this {
+    for (;;) {
+      const { state, ledger } = this
+      const note = state.timeline.dueCount > 0 ? finish(nextNote(ledger, state)) : null
+      if (note?.kind === 'cut') checkCut(state, nextRewind(state), note.body.cut)
+      const at = Date.now()
+      const drafts = note
+        ? [{ type: 'note' as const, at, ...note }]
+        : isFinal
+          ? state.drain(at)
+          : state.decide(at)
+      for (const draft of drafts) this.#committer.push(draft)
+      this.#committer.flush()
+      if (drafts.length === 0 || (note === null && !isFinal)) return this
+    }
   }
 
   /** Ends all processes, and lets every wait that this can end do so. */
@@ -148,7 +176,7 @@ export class Cluster {
   readonly #reply: Reply = (type, body) => {
     if (type !== 'ACK') return
     const { instance, seq, ended = false } = body as Ack
-    const worker = this.workers[Number(instance) - 1]!
+    const worker = this.workers[Number(instance.slice(16)) - 1]!
     worker.acked = seq
     worker.isDone ||= ended
   }

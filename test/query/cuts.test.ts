@@ -8,7 +8,8 @@ import { deliver, finalRows, launchOf, newDesk, type Trainer } from '../state/re
 /**
  * Launches are separated by `|`, and their calls by commas, in order of time. A call starts with its ranks:
  * `01 loss 0-3` logs four steps on two ranks, and `1 save a 4` takes state `a` after four optimizer steps.
- * `load` applies at once, `value` at the most frequent metric, and `update` at the optimizer's `step`.
+ * `load` applies at once, `value` once the metrics show training, and `update` at the optimizer's `step`.
+ * `keep` is a `save` whose process reports that step.
  * The result has one digit per step: the launch that the row is from.
  */
 function rowsAfter(history: string, archives: typeof EAGER): Record<string, string> {
@@ -24,11 +25,19 @@ function rowsAfter(history: string, archives: typeof EAGER): Record<string, stri
       for (const trainer of trainers.filter((_, rank) => ranks.includes(`${rank}`))) {
         trainer.time = desk.now
         const [from, to = from] = word.split('-').map(Number) as [number, number?]
-        if (name === 'save') {
+        if (name === 'save' || name === 'keep') {
           const next = nextSteps.get(trainer) ?? null
           states.set(word, trainer.save(next, [], updates ? Number(updates) : undefined))
+          if (name === 'keep')
+            Object.assign((trainer.records.at(-1) as { body: object }).body, { awaits: 'update' })
         } else if (name === 'load') trainer.load(states.get(word)!)
         else if (name === 'value' || name === 'update') trainer.load(states.get(word)!, name)
+        else if (name === 'lineage')
+          trainer.say(
+            Kind.resume,
+            { state: states.get(word), awaits: 'update', followsLineage: true },
+            ++trainer.time,
+          )
         else if (name === 'step') trainer.say(Kind.facts, { isTraining: true }, ++trainer.time)
         else if (name === 'resume') trainer.resume(from)
         else {
@@ -94,8 +103,8 @@ it.each([
   ],
   [
     '… and training that logs both',
-    '0 val 0-1, 0 loss 0-1, 0 save a, 0 val 2-3, 0 loss 2-3 | 0 value a, 0 val 2, 0 loss 2',
-    { val: '112', loss: '112' },
+    '0 val 0-1, 0 loss 0-1, 0 save a, 0 val 2-3, 0 loss 2-3 | 0 value a, 0 val 2, 0 loss 2, 0 val 3',
+    { val: '1122', loss: '112' },
   ],
   ['a load without training', `${TWO_STATES} | 0 value a`, { loss: '111111' }],
   ['… and an evaluation', `${TWO_STATES}, 0 value a, 0 test 0-9`, { loss: '111111', test: '1111111111' }],
@@ -107,9 +116,10 @@ it.each([
     { loss: '1111', val: '.211' },
   ],
   ['… while a slow rank still trains', '0 loss 0-1, 0 save a, 0 value a, 1 loss 0-3', { loss: '1111' }],
-  ['the most frequent metric', `${TWO_STATES} | 0 value a, 0 val 1, 0 loss 2`, { loss: '112', val: '.2' }],
-  ['… on a rank that loads nothing', `${TWO_STATES} | 0 value a, 1 loss 2`, { loss: '112' }],
-  ['… which arrives first', `${TWO_STATES} | 1 value a, 0 loss 2`, { loss: '112' }],
+  ['one value of the training', `${TWO_STATES} | 0 value a, 0 loss 2`, { loss: '112111' }],
+  ['two values', `${TWO_STATES} | 0 value a, 0 val 1, 0 loss 2-3`, { loss: '1122', val: '.2' }],
+  ['… on a rank that loads nothing', `${TWO_STATES} | 0 value a, 1 loss 2-3`, { loss: '1122' }],
+  ['… which arrives first', `${TWO_STATES} | 1 value a, 0 loss 2-3`, { loss: '1122' }],
   ['… in a process with an optimizer', `${TWO_STATES} | 0 update a, 0 loss 2-3`, { loss: '112211' }],
   ['an optimizer step', `${TWO_STATES} | 0 update a, 0 loss 2, 0 step -`, { loss: '112' }],
   ['… of an optimizer that is created later', `${TWO_STATES} | 0 value a, 0 step -`, { loss: '11' }],
@@ -117,7 +127,54 @@ it.each([
   [
     'an evaluation of one state, and training from another',
     `${TWO_STATES} | 0 update a, 0 test 0, 0 update b, 0 step -`,
-    { loss: '1111' },
+    { loss: '1111', test: '2' },
+  ],
+  ['… that precedes it', `${TWO_STATES} | 0 update b, 0 test 0, 0 update a, 0 step -`, { loss: '11' }],
+  [
+    'a validation after the save',
+    '0 loss 0-3, 0 save a, 0 val 3, 0 loss 4-7, 0 val 7 | 0 value a, 0 loss 4-5',
+    { loss: '111122', val: '...1' },
+  ],
+  [
+    '… that is logged per batch',
+    '0 loss 0-3, 0 keep a, 0 val 0-5, 0 step -, 0 loss 4-7, 0 val 6-7 | 0 update a, 0 step -',
+    { loss: '1111', val: '111111' },
+  ],
+  [
+    'the values of an epoch after its save',
+    '0 loss 0, 0 save a, 0 loss 1, 0 save b, 0 loss 2-5 | 0 value a, 0 loss 2-3',
+    { loss: '1122' },
+  ],
+  [
+    'updates that no hook sees, as in a CUDA graph',
+    '0 loss 0-3, 0 keep a, 0 val 3, 0 loss 4-7 | 0 update a, 0 step -',
+    { loss: '1111', val: '...1' },
+  ],
+  [
+    'a state that is taken after a load, without training',
+    `${TWO_STATES} | 0 lineage a, 0 val 1, 0 save c | 0 lineage c, 0 step -`,
+    { loss: '11', val: '.2' },
+  ],
+  ['steps that are trained again without a state', `${TWO_STATES} | 0 loss 2-3`, { loss: '1122' }],
+  [
+    '… from the start',
+    `${EPOCHS} | 0 loss 0-3, 0 val 0, 0 loss 4-7, 0 val 1`,
+    { loss: '22222222', val: '22' },
+  ],
+  ['… in one metric', `${EPOCHS} | 0 loss 4-5`, { loss: '111122', val: '111' }],
+  ['… by a rank that loads no state', `${TWO_STATES} | 1 update a, 0 loss 2-3`, { loss: '112211' }],
+  ['… within a launch', `${TWO_STATES}, 0 loss 2-3`, { loss: '111111' }],
+  ['scores that are logged again', `${EPOCHS} | 0 val 0-1`, { loss: '111111111111', val: '221' }],
+  [
+    '… after an evaluation job',
+    '0 loss 0-7 | 0 test 1, 0 test 3, 0 test 5, 0 test 7 | 0 test 1, 0 test 3',
+    { loss: '11111111', test: '.3.3.2.2' },
+  ],
+  ['steps that start again in each epoch', '0 loss 0-5, 0 loss 0-5 | 0 loss 0-2', { loss: '222111' }],
+  [
+    'the scores of a job that loads no state',
+    '0 loss 0-3, 0 save a, 0 loss 4-7 | 0 test 1, 0 test 3, 0 test 7 | 0 load a',
+    { loss: '1111', test: '.2.2' },
   ],
   [
     'a resume, and an evaluation at its end',

@@ -113,6 +113,8 @@ it.each(Array.from({ length: 40 }, (_, seed) => seed))(
         steps.length = step
       }
       if (how === 'rewind') rewind()
+      // A launch that logs two old steps again abandons the rest.
+      if (step + 1 < steps.length) steps.length = step
       pass++
       for (let left = 2 + below(12); left > 0; left--, step++) {
         if (step > 3 && below(15) === 0 && steps.length === step) {

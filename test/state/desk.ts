@@ -4,7 +4,7 @@ import type { EndedBody, NoteDraft } from '../../lib/state/types.ts'
 import { decodeBatch } from '../../lib/wire/index.ts'
 import type { Sender } from './sender.ts'
 import { checkCut } from '../../lib/query/rewind/core-check.ts'
-import { nextRewind, resolveRewind } from '../../lib/query/rewind/index.ts'
+import { nextNote, nextRewind } from '../../lib/query/rewind/index.ts'
 
 /** A ledger in memory; notes go through JSON as they do on disk. */
 export class MemoryLedger implements Ledger {
@@ -111,11 +111,10 @@ export class Desk {
 
   /** What the aggregator does with the rewinds that need a note. */
   resolve(): this {
-    while (this.state.timeline.unresolved.size > 0) {
-      const rewind = nextRewind(this.state)
-      const body = finish(resolveRewind(this.ledger, this.state, rewind))
-      checkCut(this.state, rewind, body.cut)
-      this.note('cut', body)
+    while (this.state.timeline.dueCount > 0) {
+      const { kind, body } = finish(nextNote(this.ledger, this.state))
+      if (kind === 'cut') checkCut(this.state, nextRewind(this.state), body.cut)
+      this.note(kind, body)
     }
     return this
   }

@@ -47,3 +47,23 @@ class StateStepsTest(ClientTest):
                 state = run_state.parse(run.state_dict())
                 run.end()
                 self.assertEqual((state.step, state.rank), (1, expected))
+
+    def test_rank_0_looks_up_a_state_that_precedes_the_values_of_its_update(self):
+        for rank, optimizer_steps, logs_first, expected in [
+            (0, 6, False, (1, 7)),
+            (0, 5, False, (0, 5)),
+            (1, 6, False, (0, 5)),
+            (0, 6, True, (0, 5)),
+        ]:
+            with self.subTest(rank=rank, optimizer_steps=optimizer_steps, logs_first=logs_first):
+                run = rankzero.init(rank=rank, world_size=4096, key="k")
+                own = run_state.parse(run.state_dict())
+                state = own._replace(instance="f" * 16, step=5, optimizer_steps=optimizer_steps)
+                with mock.patch.object(run_state, "ask", side_effect=[{"step": 7}]) as ask:
+                    run.load_state_dict({run_state.KEY: str(state)})
+                    if logs_first:
+                        run.log({"loss": 1})
+                    run._note_update()
+                    run.log({"loss": 2})
+                run.end()
+                self.assertEqual((ask.call_count, self.journals()[-1].logged[0][0]), expected)

@@ -24,10 +24,12 @@ import {
   type PayloadCall,
   type ValuesCall,
 } from '../../state/calls/marked-calls.ts'
+import type { State } from '../../state/index.ts'
 import type { Launch, Member, Rank } from '../../state/model.ts'
 import { jsonOf } from '../../state/payload.ts'
 import type { Batch } from '../../wire/index.ts'
 import { Caller } from './core-caller.ts'
+import { LoadedSteps, type Patience } from './core-loaded-steps.ts'
 import type { Pair } from './core-pairs.ts'
 import { mayShareRank, SharedSteps } from './core-shared-steps.ts'
 import {
@@ -65,6 +67,7 @@ export class Matcher implements Leaders {
   readonly #members: readonly Member[]
   readonly #callers = new Map<number, Caller>()
   readonly #shared = new SharedSteps((member, layout) => this.#namesOf(member, layout))
+  readonly #loaded: LoadedSteps
   /** The layouts that processes have defined in batches which the state may not have applied yet. */
   readonly #definitions = new Map<Member, Definition[]>()
   /** By role, then by name: no rank below this one has logged it without a step. */
@@ -72,10 +75,11 @@ export class Matcher implements Leaders {
   /** Caches the lowest of those ranks for the names of a kind. */
   #lowestOfKinds = new WeakMap<CallKind, number>()
 
-  /** @param members The state's list, which grows. */
-  constructor(logs: CallLogs, members: readonly Member[]) {
-    this.#logs = structuredClone(logs)
+  constructor(state: State) {
+    const members = state.roster.list
+    this.#logs = structuredClone(state.calls)
     this.#members = members
+    this.#loaded = new LoadedSteps(state, (member, layout) => this.#namesOf(member, layout))
     for (const index of this.#logs.logs.keys()) {
       const caller = this.#callerOf(present(members[index], 'a call log has a member'))
       for (const kind of caller.log.kinds) this.#register(caller, kind)
@@ -90,7 +94,8 @@ export class Matcher implements Leaders {
   see(member: Member, batch: Batch, from = batch.firstSeq): Matching | null {
     if (!mayShareRank(member)) return null
     this.#define(member, batch)
-    if (!this.#shared.see(member, batch, hasPeers(member))) return null
+    const hasLoaded = this.#loaded.see(member, batch, from)
+    if (!this.#shared.see(member, batch, hasLoaded || hasPeers(member))) return null
     const matching = this.begin(batch, from)
     if (!hasPeers(member)) return matching.calls.length === 0 ? null : matching
     const isMarked = matching.calls.some(({ type }) => type !== 'rewind')
@@ -116,35 +121,28 @@ export class Matcher implements Leaders {
     return { batch, calls: rest, next: 0, isChanged: false }
   }
 
-  /**
-   * Decides calls until one has to wait. Null: all are decided.
-   *
-   * @param waitedMs How long the batch has waited. Infinity: decide all its calls.
-   * @param isComplete Nothing more will come from the process.
-   */
-  advance(member: Member, matching: Matching, waitedMs: number, isComplete: boolean): Wait | null {
+  /** Decides calls until one has to wait. Null: all are decided. */
+  advance(member: Member, matching: Matching, patience: Patience): Wait | null {
     const caller = this.#callers.get(member.index)
-    if (caller === undefined) {
-      for (const call of matching.calls.slice(matching.next))
-        if (call.type !== 'rewind') this.#settle(member, matching, call, call.step)
-      matching.next = matching.calls.length
-      return null
-    }
-    const isFollower = this.isFollower(caller)
+    const isFollower = caller !== undefined && this.isFollower(caller)
     for (
       let call = matching.calls[matching.next];
       call !== undefined;
       call = matching.calls[++matching.next]
     ) {
       if (call.type === 'rewind') {
+        if (caller === undefined) continue
         addRewind(caller.log)
         caller.anchor = null
         continue
       }
-      const kind = this.#kindOf(caller, call)
-      const answer = isFollower ? this.#answer(caller, call, kind, waitedMs, isComplete) : call.step
+      const kind = caller === undefined ? null : this.#kindOf(caller, call)
+      const leader = isFollower && kind !== null ? this.next(caller, kind, -1)?.[0].member : undefined
+      const wait = leader ? this.#loaded.waitFor(leader, patience) : this.#loaded.wait(member, call, patience)
+      const answer = wait ?? (isFollower ? this.#answer(caller, call, kind, patience) : call.step)
       if (typeof answer !== 'number') return answer
-      this.#settle(member, matching, call, answer)
+      this.#settle(member, matching, call, leader ? answer : this.#loaded.place(member, call, answer))
+      if (caller === undefined) continue
       addCall(caller.log, kind, call.mark, call.step)
       caller.previousStep = answer
       if (call.type === 'values' && answer !== NO_ROW) caller.previousValues = call
@@ -184,6 +182,7 @@ export class Matcher implements Leaders {
   /** Frees what belongs to archived launches. */
   sweep(): void {
     this.#shared.sweep()
+    this.#loaded.sweep()
     for (const index of this.#callers.keys()) {
       if (this.#members[index]?.archive === null) continue
       this.#callers.delete(index)
@@ -203,8 +202,7 @@ export class Matcher implements Leaders {
     caller: Caller,
     call: ValuesCall | PayloadCall,
     kind: CallKind | null,
-    waitedMs: number,
-    isComplete: boolean,
+    { waitedMs, isComplete }: Patience,
   ): Answer {
     const placement = placementOf(call.mark)
     const tick = Math.max(caller.log.tick, tickOf(call.mark))

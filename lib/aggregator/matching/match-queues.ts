@@ -1,6 +1,6 @@
 /**
  * Passes batches to the committer once their calls are matched, and keeps the frames of a process in order
- * while its first batch waits for a lower rank.
+ * while its first batch waits for a lower rank, or to see whether training follows a load.
  *
  * A short wait happens in memory, unacknowledged. After that, a frame is stored in a `waiting` note and
  * acknowledged, so that no journal fills up, and no process or node has to stay for a slower one.
@@ -35,6 +35,8 @@ interface Frame {
   lastSeq: number
   points: number
   at: number
+  /** Of its last record that something waits for; 0 if it has none. */
+  awaitedSeq: number
   /** Null once the frame is in a `waiting` note. */
   acknowledge: (() => void) | null
 }
@@ -91,7 +93,7 @@ export class MatchQueues implements Part {
     this.#state = state
     this.#committer = committer
     this.#clock = clock
-    this.#matcher = new Matcher(state.calls, state.roster.list)
+    this.#matcher = new Matcher(state)
     for (const member of state.roster.recent) this.#restore(member)
     if (this.#queues.size > 0) this.#timer = setTimeout(this.#poll, MATCH_POLL_MS)
   }
@@ -215,9 +217,10 @@ export class MatchQueues implements Part {
   ): Queue {
     const queue = this.#queueOf(member)
     const { firstSeq, lastSeq, points, payloads } = batch
-    const frame = { data, firstSeq, lastSeq, points, at, acknowledge }
+    const awaitedSeq = payloads.findLast(isAwaited)?.seq ?? 0
+    const frame = { data, firstSeq, lastSeq, points, at, awaitedSeq, acknowledge }
     queue.frames.push(frame)
-    if (payloads.some(isAwaited)) queue.urgent.push(frame)
+    if (awaitedSeq >= firstSeq) queue.urgent.push(frame)
     queue.isComplete ||= payloads.some(({ kind }) => kind === Kind.end)
     this.#bytes += data.length + SMALL_FRAME_BYTES
     if (acknowledge === null) return queue
@@ -270,8 +273,8 @@ export class MatchQueues implements Part {
     for (let frame = frames[0]; frame !== undefined; frame = frames[0]) {
       const matching = (queue.matching ??= this.#matcher.begin(decodeBatch(frame.data), frame.firstSeq))
       const [before, since] = [matching.next, frame.at + transitMs(member)]
-      const waitedMs = now >= decideAt(queue) ? Infinity : now - since
-      const wait = this.#matcher.advance(member, matching, waitedMs, queue.isComplete)
+      const [waitedMs, { isComplete }] = [now >= decideAt(queue) ? Infinity : now - since, queue]
+      const wait = this.#matcher.advance(member, matching, { waitedMs, ageMs: now - since, isComplete })
       hasMoved ||= matching.next > before
       if (wait !== null) {
         queue.retryAt = since + wait.ms
@@ -294,7 +297,6 @@ export class MatchQueues implements Part {
     this.#bytes -= frame.data.length + SMALL_FRAME_BYTES
     queue.frames.shift()
     queue.matching = null
-    if (queue.urgent[0] === frame) queue.urgent.shift()
     if (frame.acknowledge === null) return
     queue.unstoredBytes -= frame.data.length
     queue.unstored--
@@ -335,7 +337,7 @@ export class MatchQueues implements Part {
       this.#commit(queue, frame, waiting.seq - 1, now)
   }
 
-  #commit({ matching }: Queue, frame: Frame, lastSeq: number, now: number): void {
+  #commit({ matching, urgent }: Queue, frame: Frame, lastSeq: number, now: number): void {
     const { batch, isChanged } = present(matching, 'the first frame is being matched')
     const { firstSeq } = frame
     const isAsSent = !isChanged && firstSeq === batch.firstSeq && lastSeq === batch.lastSeq
@@ -343,6 +345,7 @@ export class MatchQueues implements Part {
     const draft = { type: 'batch' as const, instance: batch.instance, firstSeq, lastSeq, data, at: now }
     this.#committer.push(draft, frame.acknowledge ?? undefined, isAsSent ? batch : decodeBatch(data))
     frame.firstSeq = lastSeq + 1
+    if (urgent[0] === frame && frame.awaitedSeq <= lastSeq) urgent.shift()
   }
 }
 

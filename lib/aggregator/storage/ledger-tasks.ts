@@ -13,10 +13,12 @@ import type { EntryDraft } from '../../ledger/index.ts'
 import { countOverwrites, needsCounting } from '../../query/overwrites.ts'
 import { checkCut } from '../../query/rewind/core-check.ts'
 import { nextRewind, noteOf, resolveRewind } from '../../query/rewind/index.ts'
+import { findNeeded, neededNote, scriptMetricsOf } from '../../query/rewind/needed.ts'
 import { summarize } from '../../query/summaries.ts'
+import type { Candidate } from '../../state/rewinds/candidates.ts'
 import { NO_CUT } from '../../state/rewinds/cuts.ts'
 import type { State } from '../../state/index.ts'
-import type { CutBody, Notes } from '../../state/types.ts'
+import type { CutBody, Notes, RetrainingBody } from '../../state/types.ts'
 import type { Committer } from '../commit.ts'
 import { SUMMARY_PART_MAX, SUMMARY_REST_MS, SUMMARY_SLICE_MS, TASK_RETRY_MS } from '../limits.ts'
 import type { Part } from '../part.ts'
@@ -187,10 +189,29 @@ export function rewinder(options: TaskOptions, notices: Notice[]): LedgerTask {
       return noteOf(rewind, 0, NO_CUT)
     }
   }
+  function* readNeeded(candidate: Candidate): Generator<void, RetrainingBody> {
+    const { pos } = state
+    try {
+      return yield* findNeeded(committer.ledger, state, candidate)
+    } catch (error) {
+      if (error instanceof NotFetched) throw error
+      const line =
+        `cannot tell whether training has resumed: ${messageOf(error)}. No data is lost, but the steps ` +
+        'after the checkpoint may stay in the run. Check the disk of the run directory.'
+      options.report(line)
+      tell('retraining', line)
+      // Rows wait for a note. With all metrics needed, only an exact repetition rewinds.
+      return neededNote(candidate, pos, scriptMetricsOf(state, candidate))
+    }
+  }
   return new LedgerTask(options, {
     what: 'rewind the run',
-    due: () => state.timeline.unresolved.size,
+    // A candidate may need a cut too.
+    due: () => state.timeline.unresolved.size + 2 * state.timeline.candidates.due.size,
     isUrgent: () => state.timeline.awaitsCut,
-    read: () => asNote(options, 'cut', read()),
+    read() {
+      const [candidate] = state.timeline.candidates.due.keys()
+      return candidate ? asNote(options, 'retraining', readNeeded(candidate)) : asNote(options, 'cut', read())
+    },
   })
 }

@@ -389,9 +389,9 @@ class Run:
         """Rewinds every metric, histogram and image of this role to the moment of a state.
 
         The rewind applies once training continues: at the next optimizer step or, in a process without a
-        PyTorch optimizer, at the next value of the run's most frequent metric. Calls without a step continue
-        from the state. A call on one rank is enough. A state of another run or role changes nothing, and
-        prints one line.
+        PyTorch optimizer, once the training's metrics are logged at two steps. Evaluations of the state stay.
+        Calls without a step continue from the state. A call on one rank is enough. A state of another run or
+        role changes nothing, and prints one line.
 
         Args:
             state_dict: What `state_dict()` returned, on any rank.

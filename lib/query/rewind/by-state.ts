@@ -1,4 +1,5 @@
 /** Cuts at loaded states: it keeps what any of their checkpoints keeps. */
+import { present } from '../../base/assert.ts'
 import { greatest } from '../../base/extremes.ts'
 import { parseState, stateId, type RunState } from '../../record/run-state.ts'
 import { precedes } from '../../state/membership/launches.ts'
@@ -17,6 +18,7 @@ import {
   type Reading,
 } from './core-kept.ts'
 import { firstPosOf, limitsAfter, narrowed, type Moment, type Named, type Scope } from './core-scope.ts'
+import { Evaluations } from './evaluations.ts'
 import { limitsAt, readNamed } from './scan.ts'
 import { abandonedAfterState } from './versions.ts'
 
@@ -51,34 +53,54 @@ export function* cutAtStates(
       const [isKept, undone] = [keptRecords(reading, all), i === 0 ? [] : inForce(reading.earlier)]
       return (one) => isKept(one) && !undone.some((other) => discards(other, one.member, one.seq))
     })
-  const named = yield* readNamed(scope, Math.min(first.from, firstPosOf([first.launch])))
-  const discarded = [...Map.groupBy(named, ({ name }) => name).values()].flatMap((all) => {
-    const tests = recordsOf(all)
-    return all.filter((one) => !tests.some((isKept) => isKept(one)))
-  })
-  const limitsOf = (family: Timed): ((stretch: Stretch) => number) => {
+  const trainedLimitsOf = (family: Timed): ((stretch: Stretch) => number) => {
     const limits = stepsOf(family)
     return (one) => (scope.reaches(one.member, one.pass) ? greatest(limits.map((of) => of(one))) : Infinity)
   }
+  const trained = new Map(timed.map((one) => [one.family, trainedLimitsOf(one)]))
+  const evaluations = new Evaluations(
+    scope,
+    present(readings.at(-1), 'each checkpoint has a reading'),
+    trained,
+  )
+  yield* evaluations.read(rewind?.retrained)
+  const limits = new Map(timed.map((one) => [one, evaluations.limitsOf(one)]))
+  const named = yield* readNamed(scope, Math.min(first.from, firstPosOf([first.launch])))
+  const discarded = [...Map.groupBy(named, ({ name }) => name).values()].flatMap((all) => {
+    const tests = recordsOf(all)
+    const kept = new Set(all.filter((one) => tests.some((isKept) => isKept(one))))
+    const evaluated = evaluations.namedOf(all, kept)
+    return all.filter((one) => !kept.has(one) && !evaluated.has(one))
+  })
   const later = scope.state.timeline.launches
     .of({ name: last.launch.role })
     .filter(
       (launch) =>
-        precedes(last.launch, launch) && launch !== scope.launch && scope.reaches(firstOf(launch), 0),
+        precedes(last.launch, launch) &&
+        launch !== scope.launch &&
+        scope.reaches(firstOf(launch), 0) &&
+        !evaluations.launches.has(launch),
     )
-  const { member, time, seq } = [...first.savers.values()].reduce((a, b) => (b.time > a.time ? b : a))
+  return {
+    ...cutOf(later, timed, (one) => present(limits.get(one), 'each family has limits'), discarded),
+    ...(rewind && (yield* abandonedAfterState(scope, rewind, last))),
+    step: null,
+    ...saverOf(first, evaluations.until),
+  }
+}
+
+function saverOf({ savers, isDoubtful }: Checkpoint, until: number): Pick<Cut, 'saved' | 'gap'> {
+  const { member, time, seq } = [...savers.values()].reduce((a, b) => (b.time > a.time ? b : a))
   // A state may also be taken after the end of its process, or its record may still be on its way.
   const isLost =
     seq === null && member.unpack().ended !== null && (!isOver(member) || member.unpack().skips > 0)
   return {
-    ...cutOf(later, timed, limitsOf, discarded),
-    ...(rewind && (yield* abandonedAfterState(scope, rewind, last))),
-    step: null,
     saved: {
       member: member.index,
       time,
+      until,
       ...(seq === null && { isMissing: true }),
-      ...(first.isDoubtful && { isDoubtful: true }),
+      ...(isDoubtful && { isDoubtful }),
     },
     ...(isLost && { gap: `the last records of host ${member.unpack().origin.node}` }),
   }

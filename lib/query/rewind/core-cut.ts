@@ -98,6 +98,10 @@ export function discardedBy(scope: Scope, rewind: Rewind): Pick<Cut, 'points' | 
     0,
   )
   if (named > 0) parts.push(`${plural(named, 'record')} of histograms or media`)
-  const to = rewind.rule === 'state' ? 'the loaded checkpoint' : `step ${rewind.step}`
-  return { points, ...(parts.length > 0 && { line: `rewound to ${to}, and discarded ${parts.join('; ')}.` }) }
+  return { points, ...(parts.length > 0 && { line: `${actionOf(rewind)} discarded ${parts.join('; ')}.` }) }
+}
+
+function actionOf({ rule, step }: Rewind): string {
+  if (rule === 'inferred') return `rewound to step ${step}, from which the job trains again, and`
+  return `rewound to ${rule === 'state' ? 'the loaded checkpoint' : `step ${step}`}, and`
 }

@@ -10,20 +10,26 @@ import { ANY_PASS } from '../../state/rewinds/axes.ts'
 import { NO_CUT, resolvedOf } from '../../state/rewinds/cuts.ts'
 import { firstCallOf } from '../../state/rewinds/rollbacks.ts'
 import { ownFamilies } from '../../state/rows/rates.ts'
-import type { Cut, CutBody } from '../../state/types.ts'
+import type { Cut, CutBody, RetrainingBody } from '../../state/types.ts'
+import { cutRetrainedTails } from './by-repeat.ts'
 import { cutAtStates } from './by-state.ts'
 import { cutAtStep } from './by-step.ts'
 import { discardedBy } from './core-cut.ts'
 import { limitsAfter, type Scope } from './core-scope.ts'
 import { scoresOf, stepOfState } from './core-scores.ts'
+import { findNeeded } from './needed.ts'
 import { abandonedAfterStep } from './versions.ts'
+
+type RewindNote = { kind: 'cut'; body: CutBody } | { kind: 'retraining'; body: RetrainingBody }
 
 const ABANDONED = 'the artifact versions of the discarded steps are abandoned, so "latest" skips them.'
 
 /** The oldest rewind that needs a note, because later ones build on what it leaves. */
 export const nextRewind = ({ timeline }: State): Rewind =>
   [...timeline.unresolved.keys()].reduce((a, b) =>
-    a.launch.role === b.launch.role && b.launch.order < a.launch.order ? b : a,
+    a.launch.role === b.launch.role && (b.launch.order - a.launch.order || b.firstTime - a.firstTime) < 0
+      ? b
+      : a,
   )
 
 export function noteOf(rewind: Rewind, pos: number, cut: Cut): CutBody {
@@ -35,6 +41,7 @@ export function noteOf(rewind: Rewind, pos: number, cut: Cut): CutBody {
 export function* resolveRewind(ledger: Ledger, state: State, rewind: Rewind): Generator<void, CutBody> {
   const scope = scopeOf(ledger, state, rewind)
   const { rule, step, time, launch } = rewind
+  if (rule === 'inferred') return yield* resolveInferred(scope, rewind)
   const { axis, ...cut } =
     rule === 'bare'
       ? yield* cutAtStep(scope, step, step)
@@ -49,18 +56,41 @@ export function* resolveRewind(ledger: Ledger, state: State, rewind: Rewind): Ge
   const scores = scored.scores && (rewind.resolved?.cut.scores ?? scored.scores)
   const { points, line } = discardedBy(scope, applied)
   const { versions } = rule === 'state' ? cut : yield* abandonedAfterStep(scope, applied)
-  const undo =
-    line && `To undo this once the run has ended: rankzero undo-rewind ${ledger.meta()['run'] ?? 'RUN'}`
+  const undo = line && undoHint(ledger)
   const lines = [line, cut.line, scored.line, versions && ABANDONED].filter((one) => one !== undefined)
   const told = lines.length > 0 ? [lines.join(' Also, '), undo].join(' ').trim() : undefined
   return noteOf(rewind, scope.pos, { ...cut, scores, points, versions, line: told })
 }
 
+const undoHint = (ledger: Ledger): string =>
+  `To undo this once the run has ended: rankzero undo-rewind ${ledger.meta()['run'] ?? 'RUN'}`
+
+/** The script has not asked for it, so it abandons no versions and no scores of other roles. */
+function* resolveInferred(scope: Scope, rewind: Rewind): Generator<void, CutBody> {
+  // The load of one rank can arrive after the values of another.
+  if (!scope.state.timeline.candidates.isRepeating(rewind.launch))
+    return noteOf(rewind, scope.pos, { ...NO_CUT, isUndone: true })
+  const cut = yield* cutRetrainedTails(scope, rewind.launch)
+  const { points, line } = discardedBy(scope, {
+    ...rewind,
+    resolved: resolvedOf(cut, scope.state.roster.list),
+  })
+  return noteOf(rewind, scope.pos, { ...cut, points, line: line && `${line} ${undoHint(scope.ledger)}` })
+}
+
+/** The next missing note. Those that decide whether there is a rewind come first. */
+export function* nextNote(ledger: Ledger, state: State): Generator<void, RewindNote> {
+  const [candidate] = state.timeline.candidates.due.keys()
+  return candidate === undefined
+    ? { kind: 'cut', body: yield* resolveRewind(ledger, state, nextRewind(state)) }
+    : { kind: 'retraining', body: yield* findNeeded(ledger, state, candidate) }
+}
+
 /** For a reader, whose state is its own: the aggregator may have been killed before it stored a note. */
 export function* applyMissingCuts(ledger: Ledger, state: State): Generator<void> {
-  for (let left = state.timeline.unresolved.size; left > 0; left--) {
-    const body = yield* resolveRewind(ledger, state, nextRewind(state))
-    state.apply({ type: 'note', kind: 'cut', body, pos: state.pos, at: state.latestAt })
+  while (state.timeline.dueCount > 0) {
+    const note = yield* nextNote(ledger, state)
+    state.apply({ type: 'note', ...note, pos: state.pos, at: state.latestAt })
   }
 }
 

@@ -3,6 +3,7 @@ import { valueAt } from '../../base/assert.ts'
 import { entriesWith, payloadTopic } from '../../derived/positions.ts'
 import type { Entry } from '../../ledger/index.ts'
 import { countsOf, isOfStep, Kind, type Asset } from '../../record/index.ts'
+import { parseState, type RunState } from '../../record/run-state.ts'
 import type { State } from '../../state/index.ts'
 import { isAccepted } from '../../state/membership/members.ts'
 import { shapeOf } from '../../state/rows/merge.ts'
@@ -84,6 +85,43 @@ export function* limitsAt(
     else one.before = Math.max(one.before, step)
   })
   return new Map([...seen].map(([stretch, { after, before }]) => [stretch, Math.max(after - 1, before)]))
+}
+
+/** A `log()` call of the script. `time` is by the aggregator's clock. */
+export interface Logged {
+  is: 'values'
+  seq: number
+  time: number
+  step: number
+  shape: Shape
+}
+
+export type Event =
+  | Logged
+  | { is: 'update'; seq: number; time: number }
+  | { is: 'save' | 'load'; seq: number; time: number; state: RunState | null; awaitsUpdate: boolean }
+
+/** The script's calls in a batch, in order. `resume()` counts as a load without a state. */
+export function eventsOf(member: Member, batch: BatchOutline): Event[] {
+  const { offset } = member.clock
+  const events: Event[] = []
+  for (const payload of batch.payloads) {
+    const { kind, seq } = payload
+    if (kind !== Kind.facts && kind !== Kind.resume && kind !== Kind.checkpoint) continue
+    const [{ state, awaits, isTraining }, time] = [jsonOf(payload.body), payload.time + offset]
+    const is = kind === Kind.resume ? 'load' : 'save'
+    if (kind !== Kind.facts)
+      events.push({ is, seq, time, state: parseState(state), awaitsUpdate: awaits === 'update' })
+    else if (isTraining === true) events.push({ is: 'update', seq, time })
+  }
+  for (const group of batch.groups) {
+    const shape = shapeOf(member, batch, group)
+    for (let i = 0; shape?.isAutomatic === false && i < group.count; i++) {
+      const [seq, step] = [valueAt(group.seqs, i), valueAt(group.steps, i)]
+      events.push({ is: 'values', seq, time: valueAt(group.times, i) + offset, step, shape })
+    }
+  }
+  return events.sort((a, b) => a.seq - b.seq)
 }
 
 /** A histogram, confusion matrix or media file of a step. */

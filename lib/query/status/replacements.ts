@@ -22,12 +22,12 @@ interface Overlap {
 
 /** The newest ones, oldest first. */
 export function replacementsOf(state: State): Replacement[] {
-  const { rewinds, deferred } = state.timeline
+  const { timeline } = state
   const candidates = new Set(
     state.archives.summaries
       .flatMap(({ freshLaunches }) => freshLaunches)
       .concat(freshLaunchesOf(state.roster.recent))
-      .filter((launch) => launch.order > 0 && !rewinds.has(launch) && !deferred.has(launch)),
+      .filter((launch) => launch.order > 0 && !timeline.candidates.hasCalled(launch)),
   )
   if (candidates.size === 0) return []
   const overlaps = [...state.inside().metrics.families]

@@ -46,12 +46,13 @@ export function launchViews(timeline: Timeline): { launches?: LaunchStatus[]; re
     .filter(({ resolved }) => resolved?.cut.isUndone !== true)
     // A state of another run changes nothing.
     .filter(({ rule, resolved }) => rule !== 'state' || resolved?.saver != null)
-    .map(({ launch: { role, order, kind }, step, time, metrics }) => ({
+    .map(({ launch: { role, order, kind }, step, time, metrics, rule }) => ({
       role,
       launch: kind === 'pool' ? null : order + 1,
       step,
       time,
       ...(metrics && { metrics }),
+      ...(rule === 'inferred' && { inferred: true as const }),
     }))
     .sort((a, b) => a.time - b.time)
     .slice(-LAUNCHES_SHOWN_MAX)

@@ -7,6 +7,7 @@
  * Invariants: equal assets (record/, identityOf) are one, whoever logs them and how often; the first says the
  * metadata. Others collapse as parameters do; of name, group and notes the word of the lowest rank holds.
  */
+import { greatest } from '../../base/extremes.ts'
 import { TAGS_MAX } from '../../artifact/limits.ts'
 import { ASSETS_SHOWN_MAX, COUNTS_SHOWN_MAX } from '../limits.ts'
 import { isUnmatched } from '../../record/call-mark.ts'
@@ -125,6 +126,13 @@ export class RunMetadata {
       summary: this.summary.view(), assets: { count: this.assetCount, newest: this.shown(timeline) },
       counts: [...this.counts.values()], unlogged: [...this.unlogged],
     }
+  }
+
+  /** The highest step of the histograms or recent media of a name; -1 if there are none. */
+  lastStepOf(name: string): number {
+    const media = [...this.newest.values()].map(({ asset }) => asset).filter(isOfStep)
+    const own = [...this.counts.values(), ...media].filter((one) => one.name === name)
+    return greatest(own.map(({ step }) => step ?? -1), -1)
   }
 
   /** Roles are not merged: the first that uses a name keeps it, later ones get `<name>/role/<role>`. */

@@ -3,26 +3,25 @@
  * only to evaluate it (docs/contributing/merging.md#when-a-state-applies). Pure.
  */
 import { valueAt } from '../../base/assert.ts'
-import { greatest } from '../../base/extremes.ts'
 import { Kind } from '../../record/index.ts'
 import type { Metrics } from '../metrics.ts'
-import { launchOf, type Call, type Member, type Metric, type Shape, type Stretch } from '../model.ts'
+import { launchOf, type Call, type Member, type Shape, type Stretch } from '../model.ts'
 import { jsonOf } from '../payload.ts'
-import { ownFamilies } from '../rows/rates.ts'
 import type { Batch } from '../types.ts'
-import { isAutomaticMetric } from './axes.ts'
 import { passOf, type ShapedGroup } from './passes.ts'
+import { sight, sightGroup, type Sightings } from './retraining.ts'
 
-/** The waiting loads of one launch. */
+/** The waiting loads with which the ranks of a launch begin one pass. */
 export interface DeferredLoads {
-  /** The loads of each process since it last logged, in order. */
-  calls: Map<Member, Call[]>
-  /** The first of the latest loads. */
+  /** The process whose load arrived first, and that load. A `retraining` note names it. */
+  member: Member
   first: Call
-  /** The most frequent metrics before that load: several if they are equally frequent. */
-  metrics: Metric[]
-  /** Those of them that have had a value since. */
-  seen: Set<Metric>
+  /** The loads of each process, in order. */
+  calls: Map<Member, Call[]>
+  /** Of those processes, and of the ranks that have loaded nothing. */
+  sightings: [own: Sightings, others: Sightings]
+  /** From the `retraining` note. Null until there is one. */
+  needed: string[] | null
 }
 
 /** The records of a batch with `from <= seq < to`. */
@@ -33,67 +32,42 @@ export interface Records {
   to: number
 }
 
-const stretchesOf = ({ launches }: Shape, member: Member): Stretch[] =>
-  launches.get(launchOf(member))?.unpack() ?? []
+const namesOf = ({ metrics }: Shape): string[] => metrics.map(({ name }) => name)
 
-/** The script's metrics with the most values per rank before a load. */
-export function mostFrequentMetrics(metrics: Metrics, loader: Member, { pass }: Call): Metric[] {
-  const { role, members } = launchOf(loader)
-  // The counts of records may already include what this launch has logged after the load.
-  const counts = new Map(metrics.shapes.map((shape) => [shape, shape.records]))
-  for (const [shape, count] of members.flatMap((member) => [...member.unpack().records]))
-    counts.set(shape, (counts.get(shape) ?? count) - count)
-  const isEarlier = (one: Stretch): boolean => one.pass < pass || (pass === 0 && one.member !== loader)
-  const countOf = (shape: Shape): number =>
-    stretchesOf(shape, loader)
-      .filter(isEarlier)
-      .reduce((sum, { steps }) => sum + steps.countBetween(-1, steps.top), counts.get(shape) ?? 0) /
-    Math.max(1, shape.ranks.length)
-  const candidates = ownFamilies(metrics).flatMap((family) => {
-    const own = family.role === role ? family.metrics.filter(({ name }) => !isAutomaticMetric(name)) : []
-    const count = own.length === 0 ? 0 : family.shapes.reduce((sum, shape) => sum + countOf(shape), 0)
-    return count === 0 ? [] : { own, count }
-  })
-  const most = greatest(candidates.map(({ count }) => count))
-  return candidates.flatMap(({ own, count }) => (count === most ? own : []))
+/** By the aggregator's clock. */
+export const beganAt = ({ member, pass }: Stretch): number =>
+  member.turns[pass - 1]?.time ?? member.unpack().firstLoggedAt + member.clock.offset
+
+/** The values of other ranks may have arrived before the first load. */
+export function newLoads(member: Member, first: Call, { shapes }: Metrics): DeferredLoads {
+  const sightings: Sightings = new Map()
+  const isAfterLoad = (one: Stretch): boolean =>
+    one.member !== member && one.pass === first.pass && beganAt(one) > first.time
+  for (const shape of first.awaits === 'value' ? shapes : []) {
+    const stretch = shape.launches.get(launchOf(member))?.unpack().find(isAfterLoad)
+    if (stretch === undefined) continue
+    const second = Math.min(stretch.steps.ceiling(stretch.first + 1), stretch.steps.top)
+    for (const step of [stretch.first, second]) sight(sightings, namesOf(shape), step, beganAt(stretch))
+  }
+  return { member, first, calls: new Map(), sightings: [new Map(), sightings], needed: null }
 }
 
-/** An evaluation may repeat some of the metrics that a training logs once per epoch, but hardly most. */
-const hasMost = ({ metrics, seen }: DeferredLoads): boolean => 2 * seen.size > metrics.length
+export const hasUpdate = ({ batch, from, to }: Omit<Records, 'groups'>): boolean =>
+  batch.payloads.some(
+    ({ kind, seq, body }) =>
+      kind === Kind.facts && from <= seq && seq < to && jsonOf(body)['isTraining'] === true,
+  )
 
-/** Whether these records of a process show that training has continued after the loads. */
-export function continuesIn(loads: DeferredLoads, member: Member, records: Records): boolean {
-  const { batch, groups, from, to } = records
-  const own = loads.calls.get(member)?.at(-1)
-  const isInRange = (seq: number): boolean => from <= seq && seq < to
-  const isUpdate = ({ kind, seq, body }: Batch['payloads'][number]): boolean =>
-    kind === Kind.facts && isInRange(seq) && jsonOf(body)['isTraining'] === true
-  if (own !== undefined && batch.payloads.some(isUpdate)) return true
-  const { metrics, seen, first } = loads
-  if ((own ?? first).awaits !== 'value') return false
+/** Takes the values that a process has logged after the loads. */
+export function sightRecords(loads: DeferredLoads, member: Member, { groups, from, to }: Records): void {
+  const { calls, first, sightings } = loads
   // A rank that has loaded nothing may still be training towards the load.
   const isAfterLoad = (seq: number, time: number): boolean =>
-    own !== undefined || (passOf(member, seq) === first.pass && time + member.clock.offset > first.time)
-  for (const [{ column }, { count, seqs, times }] of groups) {
-    const isNew = seqs
-      .subarray(0, count)
-      .some((seq, i) => isInRange(seq) && isAfterLoad(seq, valueAt(times, i)))
-    for (const metric of isNew ? metrics : []) if (column.has(metric)) seen.add(metric)
+    calls.has(member) || (passOf(member, seq) === first.pass && time + member.clock.offset > first.time)
+  for (const [shape, group] of groups) {
+    sightGroup(sightings[calls.has(member) ? 0 : 1], namesOf(shape), group, (i) => {
+      const seq = valueAt(group.seqs, i)
+      return from <= seq && seq < to && isAfterLoad(seq, valueAt(group.times, i))
+    })
   }
-  return hasMost(loads)
-}
-
-/** Whether the first load has nothing to wait for. The values of other ranks may have arrived before it. */
-export function hasContinued(loads: DeferredLoads, loader: Member): boolean {
-  const { first, metrics, seen } = loads
-  if (first.awaits !== 'value') return false
-  const beganAt = ({ member, pass }: Stretch): number =>
-    member.turns[pass - 1]?.time ?? member.unpack().firstLoggedAt + member.clock.offset
-  const isAfterLoad = (one: Stretch): boolean =>
-    one.member !== loader && one.pass === first.pass && beganAt(one) > first.time
-  for (const [{ shapes }, ofFamily] of Map.groupBy(metrics, ({ family }) => family)) {
-    if (!shapes.some((shape) => stretchesOf(shape, loader).some(isAfterLoad))) continue
-    for (const metric of ofFamily) seen.add(metric)
-  }
-  return metrics.length === 0 || hasMost(loads)
 }

@@ -131,7 +131,8 @@ function called(
   const ofStep = body['rule'] === undefined ? 'legacy' : metrics === null && step > 0 ? 'bare' : 'explicit'
   const rule = state === null ? ofStep : 'state'
   const call: Call = { seq, time, step, metrics, state, rule, pass: member.turns.length }
-  const { awaits } = body
+  const { awaits, followsLineage } = body
+  if (followsLineage === true) call.followsLineage = true
   changes.calls.push(awaits === 'update' || awaits === 'value' ? { ...call, awaits } : call)
 }
 

@@ -53,8 +53,15 @@ export function abandons(rewind: Rewind, member: Member, pass: number): boolean 
   return (!member.isChild && rankOf(member).lives.some(isSuccessor)) || hasFollowed(rewind, member, pass)
 }
 
+/** A rank that goes back only after this time follows the caller's next call, and not this one. */
+function nextCallAt({ callers }: Rewind): number {
+  const [member, seq = 0] = callers.entries().next().value ?? []
+  return member?.turns.find((turn) => turn.seq > seq && turn.step !== null)?.time ?? Infinity
+}
+
 /** A rank that does not call takes part if it goes back too, or if it ends without logging again. */
-function hasFollowed({ pass: next, step, time, rule }: Rewind, member: Member, pass: number): boolean {
+function hasFollowed(rewind: Rewind, member: Member, pass: number): boolean {
+  const { pass: next, step, time, rule } = rewind
   const { turns, clock } = member
   const start = turns[pass - 1]
   const beganAt = Math.max(
@@ -63,7 +70,8 @@ function hasFollowed({ pass: next, step, time, rule }: Rewind, member: Member, p
   )
   if (pass >= next || beganAt > time) return false
   const isBetweenOwnCalls = start?.step === step && turns[pass]?.step !== null
-  if (isBetweenOwnCalls) return false
+  if (isBetweenOwnCalls || (rule === 'state' && (turns[pass]?.time ?? -Infinity) >= nextCallAt(rewind)))
+    return false
   return (
     pass < turns.length || (member.unpack().ended !== null && member.unpack().loggedAt + clock.offset <= time)
   )

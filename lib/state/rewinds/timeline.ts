@@ -1,25 +1,26 @@
 /**
  * The launches and rewinds of a run (docs/contributing/architecture.md#rewinds). Pure.
  *
- * In: batches of processes that have a launch, their ends, and `cut` notes, in ledger order. Out: the `cuts`
+ * In: batches of processes that have a launch, their ends, and notes, in ledger order. Out: the `cuts`
  * of each family, the rewinds that need a note, and which rows a rewind has changed.
  * Invariant: it keeps no values, and nothing for each step.
  */
 import { globMatcher } from '../../record/glob.ts'
-import { present } from '../../base/assert.ts'
 import { least } from '../../base/extremes.ts'
 import { stateId } from '../../record/run-state.ts'
 import { Launches, precedes } from '../membership/launches.ts'
-import { isAccepted } from '../membership/members.ts'
+import { isAccepted, type Members } from '../membership/members.ts'
 import { familiesOf } from '../metric-ranges.ts'
 import type { Metrics } from '../metrics.ts'
 import { launchOf, rankOf } from '../model.ts'
 import type { Call, Family, Launch, Member, Rewind, Stretch } from '../model.ts'
-import type { Batch, Cut, CutBody } from '../types.ts'
+import type { Batch, Cut, CutBody, RetrainingBody } from '../types.ts'
+import { Candidates } from './candidates.ts'
 import { cutsOf, firstChange, inForce, NO_CUT, resolvedOf, rollbackLimit } from './cuts.ts'
-import { continuesIn, hasContinued, mostFrequentMetrics } from './deferred-loads.ts'
-import type { DeferredLoads, Records } from './deferred-loads.ts'
+import { hasUpdate, sightRecords, type DeferredLoads, type Records } from './deferred-loads.ts'
 import { follow, movePresence, type ShapedGroup } from './passes.ts'
+import { extendsRewind, youngStretches, type RepeatedSteps } from './repeated-steps.ts'
+import { isRetraining, retrainedOf, type Retrained } from './retraining.ts'
 import { abandons, firstCallOf, hasLoadedBefore, isSameCall } from './rollbacks.ts'
 
 /** The parts of the state that a timeline reads, and the one that it tells of changes. */
@@ -33,8 +34,8 @@ export interface Surroundings {
 export class Timeline {
   readonly launches = new Launches()
   readonly rewinds = new Map<Launch, Rewind[]>()
-  /** Loaded states that are no rewinds yet. */
-  readonly deferred = new Map<Launch, DeferredLoads>()
+  /** What may yet become a rewind. */
+  readonly candidates: Candidates
   /** Those whose `cut` note is missing or outdated, with the ledger position that made it so. */
   readonly unresolved = new Map<Rewind, number>()
   /** By role: the rewinds that no later one has undone, oldest first. */
@@ -45,6 +46,10 @@ export class Timeline {
   cutCount = 0
   /** Roles that have logged since their last `renew`, which takes time for every launch and family. */
   private readonly advancedRoles = new Set<string>()
+
+  constructor(roster: Members) {
+    this.candidates = new Candidates(roster)
+  }
 
   take(
     member: Member,
@@ -64,10 +69,11 @@ export class Timeline {
     let since = from
     for (const call of calls) {
       this.release(member, { batch, groups, from: since, to: call.seq })
-      this.called(member, call, around.metrics)
+      this.called(member, call, around)
       since = call.seq
     }
     this.release(member, { batch, groups, from: since, to: Infinity })
+    this.watchRepeats(member, { batch, groups, from, to: Infinity }, around)
     for (let pass = passes; pass <= member.turns.length; pass++) this.outdate(member, pass)
     this.advancedRoles.add(launch.role)
     if (stretches > 0 || this.rewinds.get(launch)?.length !== known) this.renew(launch.role, around)
@@ -81,15 +87,29 @@ export class Timeline {
     if (this.advancedRoles.has(member.launch.role)) this.renew(member.launch.role, around)
     this.outdate(member, member.turns.length)
     this.report(member, member.turns.length, around)
+    const repeat = this.candidates.repeats.get(member.launch)
+    if (repeat !== undefined && repeat.mediaBatches > 0) this.outdateInferred(repeat)
+  }
+
+  /** Applies a `retraining` note. */
+  retraining(body: RetrainingBody, around: Surroundings): void {
+    const candidate = this.candidates.answer(body, around.metrics)
+    if (candidate === undefined) return
+    if ('calls' in candidate) this.applyIfRetraining(candidate)
+    else this.infer(candidate, around)
   }
 
   /** Applies a `cut` note. Returns its rewind, unless the caller has called again since. */
   cut({ instance, seq, pos, cut }: CutBody, around: Surroundings): Rewind | undefined {
     const caller = around.members.findLast((member) => member.instance === instance)
-    const ofLaunch = caller?.launch && this.rewinds.get(caller.launch)
-    const rewind = ofLaunch?.find(({ callers }) => caller && callers.get(caller) === seq)
+    if (!caller?.launch) return undefined
+    // In ledgers without `retraining` notes, only the cut shows that training has continued.
+    const loads = this.candidates.of(caller.launch).find(({ calls }) => calls.get(caller)?.[0]?.seq === seq)
+    if (loads !== undefined) this.applyLoads(loads, caller)
+    const rewind = this.rewinds.get(caller.launch)?.find(({ callers }) => callers.get(caller) === seq)
     if (rewind === undefined) return undefined
-    if ((this.unresolved.get(rewind) ?? Infinity) <= pos) this.unresolved.delete(rewind)
+    if (loads !== undefined || (this.unresolved.get(rewind) ?? Infinity) <= pos)
+      this.unresolved.delete(rewind)
     this.resolve(rewind, cut, around)
     return rewind
   }
@@ -109,8 +129,14 @@ export class Timeline {
     return abandons(rewind, member, pass) && !hasLoadedBefore(rewind, member, this.rewinds.get(launch) ?? [])
   }
 
-  /** Some rewind has no cut yet. */
+  /** How many `cut` and `retraining` notes are missing or outdated. */
+  get dueCount(): number {
+    return this.unresolved.size + this.candidates.due.size
+  }
+
+  /** Some rewind has no cut yet, or only a note is missing to tell whether there is a rewind. */
   get awaitsCut(): boolean {
+    if (this.candidates.isWaiting) return true
     return this.unresolved.size > 0 && [...this.unresolved.keys()].some(({ resolved }) => resolved === null)
   }
 
@@ -163,53 +189,97 @@ export class Timeline {
     return rewind
   }
 
-  private called(member: Member, call: Call, metrics: Metrics): void {
-    const launch = launchOf(member)
-    const known = this.deferred.get(launch)
-    // Training has not continued from a state that the process loaded before it last logged.
-    const calls = [...(known?.calls.get(member) ?? []).filter(({ pass }) => pass === call.pass), call]
-    const isNew = known === undefined || call.pass > known.first.pass
-    const loads: DeferredLoads = isNew
-      ? { calls: known?.calls ?? new Map<Member, Call[]>(), first: call, metrics: [], seen: new Set() }
-      : known
-    loads.calls.set(member, calls)
-    this.deferred.set(launch, loads)
-    if (call.awaits === undefined || this.rewindOf(member, call) !== undefined) return this.applyLoads(member)
-    if (!isNew) return
-    loads.metrics = mostFrequentMetrics(metrics, member, call)
-    if (hasContinued(loads, member)) this.applyLoads(member)
+  private called(member: Member, call: Call, around: Surroundings): void {
+    const loads = this.candidates.add(member, call, around.metrics, this.pos)
+    const repeat = this.candidates.repeats.get(launchOf(member))
+    if (repeat !== undefined && call.time <= repeat.since) this.outdateInferred(repeat)
+    if (call.awaits === undefined || this.rewindOf(member, call) !== undefined) this.applyLoads(loads, member)
   }
 
   private release(member: Member, records: Records): void {
-    const loads = this.deferred.get(launchOf(member))
-    if (loads === undefined || !continuesIn(loads, member, records)) return
-    const loader = loads.calls.has(member)
-      ? member
-      : [...loads.calls].find(([, calls]) => calls.includes(loads.first))?.[0]
-    if (loader !== undefined) this.applyLoads(loader)
+    const own = this.candidates.lastOf(member)
+    if (own !== undefined && hasUpdate(records)) return this.applyLoads(own, member)
+    const loads =
+      own ?? this.candidates.of(launchOf(member)).findLast((one) => this.candidates.isCurrent(one))
+    if (loads === undefined || (own?.calls.get(member)?.at(-1) ?? loads.first).awaits !== 'value') return
+    sightRecords(loads, member, records)
+    this.applyIfRetraining(loads)
+  }
+
+  private applyIfRetraining(loads: DeferredLoads): void {
+    const { needed, sightings, calls } = loads
+    if (needed === null || !isRetraining(needed, sightings)) return
+    const retrained = retrainedOf(needed, sightings)
+    for (const [member, own] of calls)
+      if (own.at(-1)?.awaits === 'value') this.applyLoads(loads, member, retrained)
   }
 
   /** Applies the waiting calls of a process, and those with which other ranks take part in that rewind. */
-  private applyLoads(loader: Member): void {
-    const launch = launchOf(loader)
-    const { calls: waiting } = present(this.deferred.get(launch), 'a waiting call has its launch')
-    for (const call of waiting.get(loader) ?? []) this.apply(loader, call)
-    waiting.delete(loader)
-    for (const [member, calls] of waiting) {
-      if (!calls.some((call) => this.rewindOf(member, call) !== undefined)) continue
-      for (const call of calls) this.apply(member, call)
-      waiting.delete(member)
+  private applyLoads(loads: DeferredLoads, loader: Member, retrained?: Retrained): void {
+    const { candidates } = this
+    for (const call of candidates.remove(loads, loader)) this.apply(loader, call).retrained ??= retrained
+    for (const waiting of candidates.of(launchOf(loader))) {
+      for (const [member, calls] of waiting.calls) {
+        // A process that has logged and loaded again has not trained on from its earlier state.
+        if (waiting !== loads && candidates.lastOf(member) !== waiting) continue
+        if (!calls.some((call) => this.rewindOf(member, call) !== undefined)) continue
+        for (const call of candidates.remove(waiting, member)) this.apply(member, call)
+      }
     }
-    if (waiting.size === 0) this.deferred.delete(launch)
+  }
+
+  /** Training continues from a state, and so also from the one that its saver had loaded before. */
+  private applyAncestor({ state }: Call): void {
+    const found = state && this.candidates.before(state)
+    if (found) this.applyLoads(...found)
+  }
+
+  /** A launch that has logged all needed metrics is retraining. */
+  private infer(repeat: RepeatedSteps, around: Surroundings): void {
+    const { member, needed, steps } = repeat
+    const launch = launchOf(member)
+    const isLogged = (name: string): boolean =>
+      around.metrics.get(name, launch.role)?.family.shapes.some(({ launches }) => launches.has(launch)) ===
+      true
+    if (repeat.rewind !== null || !this.candidates.isRepeating(launch) || !needed?.every(isLogged)) return
+    // Every state of the launch was taken after it.
+    const time = least(launch.members.map(({ started }) => started))
+    const call = { step: steps[0], metrics: null, pass: 0, time, rule: 'inferred', state: null } as const
+    repeat.rewind = this.add(call, launch)
+    repeat.rewind.callers.set(member, 0)
+    this.unresolved.set(repeat.rewind, this.pos)
+    this.outdate(member, 0)
+  }
+
+  private watchRepeats(member: Member, { batch, groups }: Records, around: Surroundings): void {
+    const launch = launchOf(member)
+    if (launch.kind === 'pool') return
+    if (groups.length > 0) {
+      for (const later of this.launches.of({ name: launch.role }).slice(launch.order + 1))
+        this.candidates.outdate(later, groups, this.pos)
+    }
+    if (launch.order === 0) return
+    const young = [...youngStretches(member, groups)]
+    this.candidates.watch(launch, young, this.pos)
+    const repeat = this.candidates.repeats.get(launch)
+    if (repeat === undefined) return
+    this.infer(repeat, around)
+    if (extendsRewind(repeat, launch, young, batch)) this.outdateInferred(repeat)
+  }
+
+  private outdateInferred({ rewind }: RepeatedSteps): void {
+    if (rewind !== null && needsNote(rewind)) this.unresolved.set(rewind, this.pos)
   }
 
   private rewindOf(member: Member, call: Call): Rewind | undefined {
     return this.rewinds.get(launchOf(member))?.findLast((one) => isSameCall(one, call, member))
   }
 
-  private apply(member: Member, made: Call): void {
+  private apply(member: Member, made: Call): Rewind {
     const { seq, ...call } = made
-    const rewind = this.rewindOf(member, made) ?? this.add(call, launchOf(member))
+    const known = this.rewindOf(member, made)
+    if (known === undefined && call.followsLineage === true) this.applyAncestor(made)
+    const rewind = known ?? this.add(call, launchOf(member))
     const { callers, loads } = rewind
     const states = [...(loads.get(member) ?? []), ...(call.state === null ? [] : [call.state])]
     // Most ranks load the same state at their start. They share one list, and change nothing.
@@ -222,6 +292,9 @@ export class Timeline {
     rewind.firstTime = Math.min(rewind.firstTime, call.time)
     rewind.pass = Math.max(rewind.pass, call.pass)
     if (isNews && needsNote(rewind)) this.unresolved.set(rewind, this.pos)
+    // Later rewinds build on it, and may have their cuts already.
+    if (known === undefined && call.followsLineage === true) this.outdate(member, call.pass)
+    return rewind
   }
 
   private resolve(rewind: Rewind, cut: Cut, around: Surroundings): void {
@@ -268,11 +341,7 @@ export class Timeline {
     for (const rewind of moved) rewind.launch = launch
     this.rewinds.delete(other)
     if (moved.length > 0) this.rewinds.set(launch, [...(this.rewinds.get(launch) ?? []), ...moved])
-    const [waiting, own] = [this.deferred.get(other), this.deferred.get(launch)]
-    this.deferred.delete(other)
-    if (waiting !== undefined) {
-      this.deferred.set(launch, { ...waiting, calls: new Map([...(own?.calls ?? []), ...waiting.calls]) })
-    }
+    this.candidates.unite(launch, other)
     for (const rewind of this.rewindsOf(launch.role).filter(needsNote)) this.unresolved.set(rewind, this.pos)
     const lowest = new Map(metrics.shapes.map((shape) => [shape, movePresence(shape, other, launch)]))
     const restored = new Map<Family, number>()

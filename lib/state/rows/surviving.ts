@@ -47,7 +47,7 @@ export function selectNamed<One extends Source>(
 ): One[] {
   const cutOf = ({ rule, step: cut, metrics, reach, resolved }: Rewind): number => {
     // Their cuts list the later records. Those of the step itself stay until that is logged again.
-    if (rule === 'bare' || rule === 'state') return resolved?.cut.step === step ? step : Infinity
+    if (rule !== 'explicit' && rule !== 'legacy') return resolved?.cut.step === step ? step : Infinity
     return (metrics === null ? step <= reach : globMatcher(metrics)(name)) ? cut : Infinity
   }
   const limitOfRecord = (member: Member, pass: number, seq: number): number => {

@@ -46,6 +46,7 @@ import { SavedSteps } from '../metadata/saved-steps.ts'
 import { StepSet } from '../steps.ts'
 import { Summaries } from '../rows/summaries.ts'
 import { Systems } from '../metadata/system-metrics.ts'
+import { Candidates } from '../rewinds/candidates.ts'
 import { Timeline } from '../rewinds/timeline.ts'
 import type { StateOptions } from '../types.ts'
 
@@ -92,6 +93,7 @@ const CLASSES = [
   CometWriters,
   Rates,
   GlobMap,
+  Candidates,
 ]
 
 /** The number of metrics precedes the graph, in which they are anchors without fields. */

@@ -20,7 +20,9 @@ export interface Release extends Frontier {
 function rewindOf({ dropIn, rewinds = [], roles = [] }: RunStatus): Rewind | undefined {
   // The server would also delete the values of the other roles.
   if (roles.length > 1) return undefined
-  const found = rewinds.findLast(({ step, metrics }) => step === dropIn?.resumeFrom && metrics === undefined)
+  const found = rewinds.findLast(
+    ({ step, metrics, inferred }) => step === dropIn?.resumeFrom && metrics === undefined && !inferred,
+  )
   return found && { step: found.step, time: found.time }
 }
 

@@ -150,7 +150,7 @@ class Auto:
             self._norm = None
             return
         if run._step_facts.awaited is not None:
-            run._step_facts.note_training()
+            run._note_update()
         if run is not self._run:
             self._run, self._waiting, self._ended = run, {}, 0.0
             self._steps = UpdateSteps(lambda: self._run)

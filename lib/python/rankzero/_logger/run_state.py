@@ -39,6 +39,11 @@ class RunState(NamedTuple):
     rank: int | None = None
     """The rank, above 0, that has counted `step`. Its calls may be stored at other steps."""
 
+    @property
+    def may_precede_its_values(self) -> bool:
+        """Whether an optimizer step had no values yet. Calls without a step must continue after those."""
+        return self.step is not None and (self.optimizer_steps or 0) > self.step
+
     def __str__(self) -> str:
         fields = (*((1,) if self.rank is None else (2, self.rank)), *self[:-1])
         return ":".join("" if field is None else str(field) for field in fields)
@@ -126,9 +131,11 @@ class States:
         """Whether this process has to ask the ledger where it continues."""
         return state.step is None or self._place.rank < min(state.rank or 0, LOOKUP_RANKS)
 
-    def step_of(self, state: RunState, run: str | None, otherwise: int, warn: Callable[[str], None]) -> int:
+    def step_of(
+        self, state: RunState, run: str | None, otherwise: int, warn: Callable[[str], None], must_ask: bool
+    ) -> int:
         """Asks the ledger if it must, and warns of a guess. `otherwise`: if neither has a step."""
-        if state.step is not None and not self.needs_ledger(state):
+        if state.step is not None and not must_ask and not self.needs_ledger(state):
             return state.step
         place = self._place
         directory = os.path.join(place.directory, run or state.run or "")

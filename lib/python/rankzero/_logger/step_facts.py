@@ -10,12 +10,19 @@ class StepFacts:
         self._keeps_repeats = False
         self._repeated: set[str] = set()
         self.awaited: str | None = None
-        """What the last loaded state waits for, until an optimizer steps."""
+        """What the last loaded or saved state waits for, until an optimizer steps."""
 
     def write_load(self, state: str, has_optimizer: bool) -> bool:
         """Writes the record of `load_state_dict()`, within `submit()`. lib/record/index.ts explains it."""
         self.awaited = "update" if has_optimizer else "value"
-        return self._recorder.payload(Kind.resume, {"state": state, "awaits": self.awaited})
+        body = {"state": state, "awaits": self.awaited, "followsLineage": True}
+        return self._recorder.payload(Kind.resume, body)
+
+    def write_save(self, body: dict[str, object], has_optimizer: bool) -> bool:
+        """Writes the record of `state_dict()`, within `submit()`."""
+        if has_optimizer:
+            self.awaited, body = self.awaited or "end of evaluation", {**body, "awaits": "update"}
+        return self._recorder.payload(Kind.checkpoint, body)
 
     def keep_repeats(self) -> None:
         """Trackers that keep several values of a step get all of this process's from now on."""
@@ -30,7 +37,7 @@ class StepFacts:
         recorder.submit("other", None, lambda: recorder.payload(Kind.facts, {"isReading": True}))
 
     def note_training(self) -> None:
-        """An optimizer has stepped since a state was loaded, so the rewind to that state applies."""
+        """An optimizer has stepped, so the weights are no longer those of the last loaded or saved state."""
         recorder = self._recorder
         self.awaited = None
         if recorder.is_open:

@@ -105,6 +105,10 @@ class WorkerRun(Run, RunState):
     """The steps before a metric's first one in this process have values too."""
     _unplaced: Optional[run_state.RunState] = None
     """The loaded state, until a call has needed its step or has named its own."""
+    _loaded: Optional[run_state.RunState] = None
+    """The loaded state, until an optimizer steps."""
+    _may_have_advanced = False
+    """Whether the saver of `_unplaced` may have used its step for values of the same weights."""
     _omits_steps = False
     _has_own_id = False
     """This process has chosen the ID, before the run exists."""
@@ -330,7 +334,7 @@ class WorkerRun(Run, RunState):
             if number is None or not (globs is None or is_list):
                 return False
             self._pending.settle()
-            self._unplaced = None
+            self._unplaced = self._loaded = None
             self._go_back(number, ["*"] if globs is None else globs)
             self._shapes.bests.rewind_after(number, ["*"] if globs is None else globs)
             body = {"step": number, "metrics": globs} if is_list else {"step": number}
@@ -360,7 +364,17 @@ class WorkerRun(Run, RunState):
         state, self._unplaced = self._unplaced, None
         if state is not None:
             warn = self._recorder.refusals.warn
-            self._continue_at(self._states.step_of(state, self._known_id(), self._step, warn))
+            must_ask, self._may_have_advanced = self._may_have_advanced, False
+            self._continue_at(self._states.step_of(state, self._known_id(), self._step, warn, must_ask))
+
+    def _note_update(self) -> None:
+        """The first optimizer step after `state_dict()` or `load_state_dict()`."""
+        with self._recorder.lock:
+            state, self._loaded = self._loaded, None
+            has_logged = self._named_step != NO_STEP or self._marked_step != NO_STEP
+            if state is not None and state.may_precede_its_values and self.rank == 0 and not has_logged:
+                self._unplaced, self._may_have_advanced, self._known = state, True, {}
+        self._step_facts.note_training()
 
     def _continue_at(self, step: int) -> None:
         self._go_back(step, ["*"])
@@ -393,7 +407,7 @@ class WorkerRun(Run, RunState):
             updates = 0 if autolog is None else autolog.updates_of(self)
             if updates:
                 body["updates"] = updates
-            return self._recorder.payload(Kind.checkpoint, body)
+            return self._step_facts.write_save(body, bool(autolog and autolog.has_optimizer(self)))
 
         # After the end, the state has only its time, which is later than every value of this process.
         if not self._recorder.ended:
@@ -415,6 +429,8 @@ class WorkerRun(Run, RunState):
                 self._shapes.bests.rewind_to(state)
                 self._unplaced = start = self._states.resolve(state)
                 self._named_step = self._marked_step = NO_STEP
+                self._is_alone = False  # The media of an evaluation must not replace later ones.
+                self._loaded, self._may_have_advanced = start, False
                 # Looking up a step in the ledger takes a process, so it waits until a call needs it.
                 if self._omits_steps or not self._states.needs_ledger(start):
                     self._place()
