@@ -67,3 +67,17 @@ class StateStepsTest(ClientTest):
                     run.log({"loss": 2})
                 run.end()
                 self.assertEqual((ask.call_count, self.journals()[-1].logged[0][0]), expected)
+
+    def test_a_lookup_is_not_postponed_by_other_calls(self):
+        run = rankzero.init(key="k")
+        run.log({"loss": 0})
+        state = run_state.parse(run.state_dict())._replace(optimizer_steps=9)
+        with mock.patch.object(run_state, "ask", side_effect=[{"step": 2}]):
+            run.load_state_dict({run_state.KEY: str(state)})
+            run._note_update()
+            run.define("loss", best="min")
+            for _ in range(2):
+                run.log({"loss": 1})
+                run.state_dict()
+        run.end()
+        self.assertEqual([step for step, *_ in self.journals()[-1].logged], [0, 2, 3])

@@ -88,7 +88,8 @@ export function* nextNote(ledger: Ledger, state: State): Generator<void, RewindN
 
 /** For a reader, whose state is its own: the aggregator may have been killed before it stored a note. */
 export function* applyMissingCuts(ledger: Ledger, state: State): Generator<void> {
-  while (state.timeline.dueCount > 0) {
+  // A candidate may need a cut too, and outdate others. A note that settles nothing must not hang a reader.
+  for (let left = (1 + state.timeline.dueCount) ** 2; left > 0 && state.timeline.dueCount > 0; left--) {
     const note = yield* nextNote(ledger, state)
     state.apply({ type: 'note', ...note, pos: state.pos, at: state.latestAt })
   }

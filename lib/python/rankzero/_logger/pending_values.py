@@ -115,7 +115,9 @@ class PendingValues:
                     self._recorder.refuse("threw", name, None)
             self.calls.pop(0)
         self._names.clear()
-        self._recorder.state._known = self._shapes.single
+        # The fast paths would not look up the step of a loaded state.
+        if getattr(self._recorder.state, "_unplaced", None) is None:
+            self._recorder.state._known = self._shapes.single
 
     def flush(self) -> None:
         """`settle` for callers that do not hold the lock, such as `run.summary`."""
