@@ -137,10 +137,17 @@ export interface ForkBody extends ForkStatus {
 }
 
 /** `instance` and `seq`: one call of the rewind. `pos`: the last entry that was taken into account. */
-export interface CutBody { instance: InstanceId; seq: number; pos: number; cut: Cut }
+export interface CutBody {
+  instance: InstanceId
+  seq: number
+  pos: number
+  cut: Cut
+}
 
 /** `instance` and `seq`: a load, or with seq 0 a process of the launch. `metrics`: ranges of IDs. */
-export interface RetrainingBody extends Omit<CutBody, 'cut'> { metrics: [number, number][] }
+export interface RetrainingBody extends Omit<CutBody, 'cut'> {
+  metrics: [number, number][]
+}
 
 /** Metrics are ranges of IDs, as in a seal note, and processes are member indexes. */
 export interface Cut {
@@ -345,7 +352,11 @@ export interface Audit {
 
 /** Assets or versions at one backend: logged = delivered + rejected + pending + lost. */
 export interface FileBooks {
-  logged: number; delivered: number; rejected: number; pending: number; lost?: number
+  logged: number
+  delivered: number
+  rejected: number
+  pending: number
+  lost?: number
 }
 
 type Stored = number | string
@@ -359,4 +370,7 @@ export interface Summary {
 }
 
 /** `pos`: the last ledger entry that the summaries take into account. */
-export interface SummaryBody { pos: number; metrics: Summary[] }
+export interface SummaryBody {
+  pos: number
+  metrics: Summary[]
+}

@@ -163,6 +163,7 @@ it.each([
   ],
   ['… in one metric', `${EPOCHS} | 0 loss 4-5`, { loss: '111122', val: '111' }],
   ['… by a rank that loads no state', `${TWO_STATES} | 1 update a, 0 loss 2-3`, { loss: '112211' }],
+  ['… but not all of them', `${TWO_STATES} | 0 loss 1, 0 loss 3`, { loss: '121211' }],
   ['… within a launch', `${TWO_STATES}, 0 loss 2-3`, { loss: '111111' }],
   ['scores that are logged again', `${EPOCHS} | 0 val 0-1`, { loss: '111111111111', val: '221' }],
   [

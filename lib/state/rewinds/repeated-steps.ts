@@ -13,7 +13,7 @@ import { limitUnder } from './cuts.ts'
 import { beganAt } from './deferred-loads.ts'
 import { passOf, type ShapedGroup } from './passes.ts'
 
-/** Two steps at which a launch has logged a metric, and an earlier launch too. */
+/** Two consecutive steps of a metric that a launch has logged again. */
 export interface RepeatedSteps {
   /** A `retraining` note names it. */
   member: Member
@@ -75,7 +75,13 @@ export function repeatIn(shape: Shape, stretch: Stretch, launch: Launch): Repeat
     const [metric] = family.metrics
     const isOld = (step: number): boolean =>
       earlierStretches(family, launch, step).some((one) => hasRow(family, one, step))
-    const steps = isAutomatic(family) ? undefined : pairs.find((pair) => pair.every(isOld))
+    // A job that scores some checkpoints may log every metric of the training, but skips steps.
+    const skips = ([from, to]: [number, number]): boolean =>
+      earlierStretches(family, launch, from + 1).some((one) => {
+        const next = one.steps.ceiling(from + 1)
+        return next < to && hasRow(family, one, next)
+      })
+    const steps = isAutomatic(family) ? undefined : pairs.find((pair) => pair.every(isOld) && !skips(pair))
     if (metric === undefined || steps === undefined) continue
     const state = { needed: null, rewind: null, retrained: new Set<Metric>(), mediaBatches: 0 }
     return { member: stretch.member, metric, steps, since: beganAt(stretch), ...state }
