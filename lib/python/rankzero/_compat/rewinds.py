@@ -57,6 +57,10 @@ def _hook_accelerate(tracker: Tracker, module: Any) -> None:
             begin_training(run, None, state)
             if state is not None:
                 tracker.resumed()
+                facts = getattr(run, "_step_facts", None)
+                # Where no hook sees the optimizer, this backward pass is the evidence of training.
+                if facts is not None and facts.awaited == "value":
+                    facts.note_training()
 
     _after(tracker, module, "save_accelerator_state", save)
     _after(tracker, module, "load_accelerator_state", load)
