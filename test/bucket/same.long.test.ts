@@ -36,7 +36,10 @@ describe.each(['directory', 'bucket'])('%s', (kind) => {
     const abandoned = async () =>
       (await laptop.objects<Version>('artifacts', 'list', 'ckpt', '--json')).map((one) => one.abandoned)
     await job('train(0, 9, "healthy")', 'train(10, 19, "diverged")', 'train(20, 29, "diverged")')
-    await job('run.load_state_dict(json.loads(read("ckpt:1"))["run"])', 'run.log({"loss": 2}, step=10)')
+    await job(
+      'run.load_state_dict(json.loads(read("ckpt:1"))["run"])',
+      'for step in (10, 11): run.log({"loss": 2}, step=step)',
+    )
     expect(await abandoned()).toEqual([false, true, true])
     const names = '"ckpt", "ckpt:2", "ckpt:diverged"'
     expect(await job(`print(*(json.loads(read(one))["weights"] for one in [${names}]))`)).toBe(

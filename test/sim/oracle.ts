@@ -19,6 +19,8 @@ export interface Writer {
   isRejected: boolean
   /** What is added to the times of its records. */
   offset: number
+  /** By metric: the last step that its launch leaves of earlier ones, by training them again without a call. */
+  retrained?: ReadonlyMap<string, number> | undefined
 }
 
 interface Logged extends EventLog {
@@ -103,6 +105,7 @@ function isRewound(point: Logged, writers: readonly Writer[], all: readonly Logg
     if (caller.launch === null || writer.launch === null || caller.launch < writer.launch) return false
     const isOwnAttempt = rankOf(caller) === rankOf(writer) && startedBefore(writer, caller)
     if (caller.launch === writer.launch && !isOwnAttempt) return false
+    if (caller.launch > writer.launch && step > (caller.retrained?.get(metric) ?? Infinity)) return true
     return caller.sender.records.some((record) => {
       if (record.kind !== Kind.resume) return false
       const call = record.body as { step: number; metrics?: string[]; state?: string }

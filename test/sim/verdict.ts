@@ -16,6 +16,7 @@ import type { Job } from './job.ts'
 import { isEvident, launchesOf, type Exemption } from './launch-law.ts'
 import type { Laws } from './laws.ts'
 import { expectedOf, type Expected, type Writer } from './oracle.ts'
+import { withRetraining } from './retraining-law.ts'
 import { losesPower, type Scenario } from './scenario.ts'
 import type { Journal } from './seams/journal.ts'
 import { readLedger, type LedgerFile } from './seams/ledger.ts'
@@ -50,8 +51,8 @@ export function judge(scenario: Scenario): Coverage {
   const features: Feature[] = []
   const exemptions = new Set<Exemption>()
   const contents = new Map(laws.ledgers.map((file) => [file, contentsOf(file)]))
-  const writersIn = (file: LedgerFile): Writer[] => writersOf(
-    contents.get(file) ?? contentsOf(file), laws, launchesOf(readLedger(file), scenario, exemptions))
+  const writersIn = (file: LedgerFile): Writer[] => withRetraining(file, writersOf(
+    contents.get(file) ?? contentsOf(file), laws, launchesOf(readLedger(file), scenario, exemptions)))
   forksAreMade(scenario, (file) =>
     writersIn(file).some(({ sender }) => sender.records.some(({ kind }) => kind === Kind.open)))
   for (const journal of laws.journals.values()) {
