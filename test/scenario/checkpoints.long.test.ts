@@ -12,7 +12,7 @@ beforeEach(() => {
 })
 afterEach(() => place.dispose())
 
-/** With `first`: 3 steps, a state, 4 more steps. With `load` and `fork`: one step from that state. */
+/** With `first`: 3 steps, a state, 4 more steps. With `load` and `fork`: two steps from that state. */
 const PROGRAMS = {
   Python: (): string[] => [
     PYTHON,
@@ -33,7 +33,7 @@ if mode == "first":
 else:
     if mode == "load":
         run.load_state_dict(state)
-    train(1, 2)`,
+    train(2, 2)`,
     ),
   ],
   Node: (): string[] => [
@@ -57,7 +57,7 @@ if (mode === 'first') {
   train(4, 1)
 } else {
   if (mode === 'load') run.loadStateDict(state)
-  train(1, 2)
+  train(2, 2)
 }`,
       'train.mjs',
     ),
@@ -88,15 +88,15 @@ describe.each(Object.entries(PROGRAMS))('in %s', (_, program) => {
         /discarded steps 3 to 6 of loss; 4 records of histograms .* rankzero undo-rewind 2/,
       ),
     ])
-    expect(curve()).toBe('0:1 1:1 2:1 3:2')
+    expect(curve()).toBe('0:1 1:1 2:1 3:2 4:2')
     const histograms = await place.run(['export', '--histograms'])
-    expect(histograms.stdout.trimEnd().split('\n')).toHaveLength(4)
+    expect(histograms.stdout.trimEnd().split('\n')).toHaveLength(5)
 
     expect(await job('fork')).toEqual([])
-    expect([place.runs().length, curve()]).toEqual([2, '0:1 1:1 2:1 3:2'])
+    expect([place.runs().length, curve()]).toEqual([2, '0:1 1:1 2:1 3:2 4:2'])
 
     expect(await job('load')).toEqual([expect.stringContaining('a state of another run')])
-    expect(curve()).toBe('0:2')
+    expect(curve()).toBe('0:2 1:2')
   }, 180_000)
 })
 

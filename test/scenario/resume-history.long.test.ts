@@ -31,13 +31,13 @@ const ledger = (): string => join(place.dir, place.runs()[0]!, 'ledger.sqlite')
 
 it('undo-rewind restores the history that a rewind to an early checkpoint has hidden', async () => {
   const stderr = await job(
-    'train(0, 3); save(); train(3, 10); load(); run.log({"loss": 98, "test": 1}, step=2)',
+    'train(0, 3); save(); train(3, 10); load(); run.log({"loss": 98, "test": 1}, step=2); train(3, 5)',
   )
   const [run] = place.runs()
   expect(stderr).toContain(
     `discarded steps 3 to 9 of loss. To undo this once the run has ended: rankzero undo-rewind ${run}`,
   )
-  expect(place.status()).toMatchObject({ rewound: 7, metrics: [{ step: 2, best: { step: 2 } }, {}] })
+  expect(place.status()).toMatchObject({ rewound: 7, metrics: [{ step: 4, best: { step: 4 } }, {}] })
   expect((await place.run(['status'])).stdout).toMatch(/^points +\d+ logged, 0 lost, 0 pending$/m)
 
   expect(await place.run(['undo-rewind', run!])).toMatchObject({ code: 0 })

@@ -26,8 +26,8 @@ it('rankzero run --resume returns when what it logged is there, also when the ag
     expect(code, stderr).toBe(0)
     expect(place.points()).toHaveLength(100 * (nth + 1))
     expect(place.picture()).toMatchObject({ state: 'ended', status: 'finished' })
-    const warnings = nth === 0 ? [] : [expect.stringContaining(`launch ${nth + 1} replaced the values`)]
-    expect(stderr.trim().split('\n').slice(1)).toEqual(warnings)
+    const warnings = nth === 0 ? [] : ['rewound to step 0', `launch ${nth + 1} replaced the values`]
+    expect(stderr.trim().split('\n').slice(1)).toEqual(warnings.map((one) => expect.stringContaining(one)))
   }
   expect(place.runs()).toHaveLength(1)
 })

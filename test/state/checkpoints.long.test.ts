@@ -143,6 +143,23 @@ describe('load_state_dict()', () => {
     expect(launchViews(desk.state.timeline).rewinds).toHaveLength(1)
   })
 
+  test.each([
+    { trains: 'loss', saves: true, kept: upTo(3) },
+    { trains: 'loss', saves: false, kept: upTo(9) },
+    { trains: 'norm', saves: true, kept: upTo(9) },
+  ])(
+    'takes $trains alone for training if it is the oldest metric (saves: $saves)',
+    ({ trains, saves, kept }) => {
+      const both = () => ({ loss: 1, norm: 1 })
+      const first = new Trainer(0, 1, 1000).train(0, 3, both)
+      const state = first.save()
+      const second = new Trainer(0, 1, 9000).load(state, 'value').train(4, 5, () => ({ [trains]: 2 }))
+      if (saves) second.save()
+      const desk = deliver(deliver(newDesk(), [first.train(4, 9, both)]), [second])
+      expect(stepsOf(desk, trains === 'loss' ? 'norm' : 'loss')).toEqual(kept)
+    },
+  )
+
   test('cuts by time if the record of the state was lost', () => {
     const one = new Trainer(0, 1, 1000).train(0, 5, loss(1))
     const { seq } = one
@@ -160,7 +177,8 @@ describe('load_state_dict()', () => {
         .say(Kind.asset, { name: 'x', type: 'image', step: 1000 * step, uri: `s3://${step}` }, ++one.time)
     const one = show(show(new Trainer(0, 1, 1000).train(0, 50, loss(1)), 1), 2)
     const state = one.save()
-    const desk = deliver(deliver(newDesk(), [show(one, 3)]), [new Trainer(0, 1, 9000).load(state)])
+    show(one.train(51, 52, loss(1)), 3)
+    const desk = deliver(deliver(newDesk(), [one]), [new Trainer(0, 1, 9000).load(state)])
     expect([...histogramsOf(desk.ledger)].map(({ step }) => step)).toEqual([1, 2])
     const { newest } = desk.state.runMetadata.view(desk.state.timeline).assets
     expect(newest.map(({ step }) => step)).toEqual([1000, 2000])
@@ -315,7 +333,7 @@ test('a job follows the one that it has recorded, although its clock is behind',
   const follows = { jobs: 1, processes: 2 }
   const next = [0, 1].map((rank) => new Trainer(rank, 2, 1000, { follows }).train(5, 6, loss(2)))
   const rows = finalRows(deliver(deliver(newDesk(), ranks), next))
-  expect(rows.map(([, , value]) => value)).toEqual([1, 1, 1, 1, 1, 2, 2, 1, 1, 1])
+  expect(rows.map(([, , value]) => value)).toEqual([1, 1, 1, 1, 1, 2, 2])
 })
 
 test('the metrics of pool workers are not scores of checkpoints', () => {

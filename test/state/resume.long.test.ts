@@ -324,6 +324,9 @@ describe('a job with restarts and rollbacks', () => {
           for (const step of table.keys()) if (step > from) table.delete(step)
         }
         last = from + steps - 1
+        // Two old steps in a row show that a launch trains again.
+        if (i === 0 && steps > 1 && table.has(from) && table.has(from + 1))
+          for (const step of table.keys()) if (step > from) table.delete(step)
         for (const one of ranks)
           one.train(from, last, (step) => ({ loss: value + step + 2 * one.origin.rank }))
         for (let step = from; step <= last; step++)

@@ -181,7 +181,8 @@ export class LoadedSteps {
     const waiting = [...calls].flatMap(([member, own]) =>
       (this.#loads.get(member) ?? []).filter(({ seq }) => own.at(-1)?.seq === seq),
     )
-    return isRetraining(needed, [...sightings, ...waiting.map((one) => one.sightings)])
+    const all = [...sightings, ...waiting.map((one) => one.sightings)]
+    return isRetraining(needed, all, waiting.some((one) => one.hasSaved) ? all : [])
   }
 
   /** A guess, for a call that cannot wait: the oldest needed metric is usually the training loss. */

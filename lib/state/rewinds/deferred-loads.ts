@@ -20,6 +20,8 @@ export interface DeferredLoads {
   calls: Map<Member, Call[]>
   /** Of those processes, and of the ranks that have loaded nothing. */
   sightings: [own: Sightings, others: Sightings]
+  /** The sightings at the last `state_dict()` call that has followed. */
+  saved: Sightings[]
   /** From the `retraining` note. Null until there is one. */
   needed: string[] | null
 }
@@ -49,7 +51,7 @@ export function newLoads(member: Member, first: Call, { shapes }: Metrics): Defe
     const second = Math.min(stretch.steps.ceiling(stretch.first + 1), stretch.steps.top)
     for (const step of [stretch.first, second]) sight(sightings, namesOf(shape), step, beganAt(stretch))
   }
-  return { member, first, calls: new Map(), sightings: [new Map(), sightings], needed: null }
+  return { member, first, calls: new Map(), sightings: [new Map(), sightings], saved: [], needed: null }
 }
 
 export const hasUpdate = ({ batch, from, to }: Omit<Records, 'groups'>): boolean =>
@@ -58,8 +60,18 @@ export const hasUpdate = ({ batch, from, to }: Omit<Records, 'groups'>): boolean
       kind === Kind.facts && from <= seq && seq < to && jsonOf(body)['isTraining'] === true,
   )
 
-/** Takes the values that a process has logged after the loads. */
-export function sightRecords(loads: DeferredLoads, member: Member, { groups, from, to }: Records): void {
+/** Takes what a process has logged after the loads. */
+export function sightRecords(loads: DeferredLoads, member: Member, records: Records): void {
+  const { batch, from, to } = records
+  const save = batch.payloads.findLast(({ kind, seq }) => kind === Kind.checkpoint && from <= seq && seq < to)
+  if (save !== undefined) {
+    sightValues(loads, member, { ...records, to: save.seq })
+    loads.saved = structuredClone(loads.sightings)
+  }
+  sightValues(loads, member, { ...records, from: save?.seq ?? from })
+}
+
+function sightValues(loads: DeferredLoads, member: Member, { groups, from, to }: Records): void {
   const { calls, first, sightings } = loads
   // A rank that has loaded nothing may still be training towards the load.
   const isAfterLoad = (seq: number, time: number): boolean =>

@@ -42,16 +42,28 @@ export function sightGroup(
   }
 }
 
+const isSeenIn = (all: readonly Sightings[], name: string): boolean =>
+  all.some((sightings) => sightings.has(name))
+
+const isRepeatedIn = (all: readonly Sightings[], name: string): boolean =>
+  all.some((sightings) => sightings.get(name)?.second != null)
+
 /**
  * Whether every metric of a training step has a value, and one of them has two.
  *
- * @param needed The metrics of one training step of the earlier attempt.
+ * @param needed The metrics of one training step of the earlier attempt, oldest first.
  * @param all The sightings of several processes count together.
+ * @param saved Those that a call of `state_dict()` has followed. Then the oldest metric, which is usually the
+ *   training loss, stands for all, because a new attempt may have dropped others.
  */
-export function isRetraining(needed: readonly string[], all: readonly Sightings[]): boolean {
-  const isSeen = (name: string): boolean => all.some((sightings) => sightings.has(name))
-  const isRepeated = (name: string): boolean => all.some((sightings) => sightings.get(name)?.second != null)
-  return needed.length === 0 || (needed.every(isSeen) && needed.some(isRepeated))
+export function isRetraining(
+  needed: readonly string[],
+  all: readonly Sightings[],
+  saved: readonly Sightings[],
+): boolean {
+  const shows = (sightings: readonly Sightings[], names: readonly string[]): boolean =>
+    names.every((name) => isSeenIn(sightings, name)) && needed.some((name) => isRepeatedIn(sightings, name))
+  return needed.length === 0 || shows(all, needed) || shows(saved, needed.slice(0, 1))
 }
 
 /** A value at step 0 is taken for a baseline, which says nothing about where training continues. */
@@ -61,6 +73,7 @@ const resumedAt = (seen: Sighting | undefined): number =>
 /** @param all The first that has a step of a metric decides. */
 export const retrainedOf = (needed: readonly string[], all: readonly Sightings[]): Retrained =>
   needed
+    .filter((name) => isSeenIn(all, name))
     .map((name) => {
       const seen = all.flatMap((sightings) => sightings.get(name) ?? [])
       return { name, step: seen.map(resumedAt).find(Number.isFinite) ?? 0, time: seen[0]?.time ?? 0 }

@@ -207,8 +207,8 @@ export class Timeline {
   }
 
   private applyIfRetraining(loads: DeferredLoads): void {
-    const { needed, sightings, calls } = loads
-    if (needed === null || !isRetraining(needed, sightings)) return
+    const { needed, sightings, saved, calls } = loads
+    if (needed === null || !isRetraining(needed, sightings, saved)) return
     const retrained = retrainedOf(needed, sightings)
     for (const [member, own] of calls)
       if (own.at(-1)?.awaits === 'value') this.applyLoads(loads, member, retrained)
