@@ -160,6 +160,16 @@ describe('load_state_dict()', () => {
     },
   )
 
+  test('does not wait for a metric that a slow rank logged on its way to the checkpoint', () => {
+    const [slow, fast] = launchOf(2, 1000) as [Trainer, Trainer]
+    const state = fast.train(0, 5, loss(1)).save(6)
+    slow.time = 2000
+    slow.train(0, 3, () => ({ warmup: 1 })).train(0, 9, loss(1))
+    const second = new Trainer(0, 1, 9000).load(state, 'value').train(6, 7, loss(2))
+    const desk = deliver(deliver(newDesk(), [slow, fast.train(6, 9, loss(1))]), [second])
+    expect(stepsOf(desk, 'loss')).toEqual(upTo(7))
+  })
+
   test('cuts by time if the record of the state was lost', () => {
     const one = new Trainer(0, 1, 1000).train(0, 5, loss(1))
     const { seq } = one

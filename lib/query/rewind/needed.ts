@@ -146,7 +146,7 @@ interface Tails {
 function* readTails(scope: Scope, mark: Mark, from: number): Generator<void, Tails> {
   const saved = launchOf(mark.member)
   const later = scope.state.timeline.launches.of({ name: saved.role }).filter((one) => precedes(saved, one))
-  const members = new Set([saved, ...later].flatMap(witnessesOf))
+  const members = new Set([mark.member, ...[saved, ...later].flatMap(witnessesOf)])
   const found: Tails = { tails: [], heads: new Map(), firstSeqs: new Map() }
   for (const member of members) if (member.launch === saved) found.firstSeqs.set(member, Infinity)
   const open = new Map<Member, Tails['tails'][number] | null>()
@@ -169,10 +169,14 @@ function* readTails(scope: Scope, mark: Mark, from: number): Generator<void, Tai
     if (!found.tails.includes(current)) found.tails.push(current)
     current.tail.add(event)
   }
+  const isEarly = (member: Member, event: Event): boolean => {
+    if (member === mark.member) return mark.seq === null ? event.time <= mark.time : event.seq <= mark.seq
+    // A slow rank is still on its way to the checkpoint.
+    const isBehind = event.is === 'values' && event.step < mark.nextStep && mark.nextStep < Infinity
+    return event.time <= mark.time || (isBehind && !open.has(member))
+  }
   yield* readEvents(scope, from, members, (member, event) => {
-    const isEarly =
-      member === mark.member && mark.seq !== null ? event.seq <= mark.seq : event.time <= mark.time
-    const isTail = member.launch !== saved || !isEarly
+    const isTail = member.launch !== saved || !isEarly(member, event)
     if (isTail) takeTail(member, event)
     else takeHead(member, event)
     return isTail
