@@ -61,15 +61,12 @@ export function whyNoAlias(alias: string): string | null {
 /** `which`: a number, or an alias. @throws RankzeroError USAGE. */
 export function parseReference(reference: string): { name: string; which: number | string } {
   const colon = reference.indexOf(':')
-  const [name, which] =
-    colon < 0 ? [reference, LATEST] : [reference.slice(0, colon), reference.slice(colon + 1)]
+  const [name, which] = colon < 0
+    ? [reference, LATEST] : [reference.slice(0, colon), reference.slice(colon + 1)]
   const why = whyNoName(name) ?? (which === LATEST || NUMBER.test(which) ? null : whyNoAlias(which))
   if (why !== null) {
-    throw new RankzeroError(
-      'USAGE',
-      `invalid artifact reference ${JSON.stringify(reference)}: ${why}`,
-      'write NAME, NAME:VERSION or NAME:ALIAS, as in net, net:3, net:production',
-    )
+    throw new RankzeroError('USAGE', `invalid artifact reference ${JSON.stringify(reference)}: ${why}`,
+      'write NAME, NAME:VERSION or NAME:ALIAS, as in net, net:3, net:production')
   }
   const number = NUMBER.exec(which)?.[1]
   return { name, which: number === undefined ? which : Number(number) }

@@ -16,10 +16,7 @@ export interface Lookup<Found> {
   find(project: string, name: string, which: number | string): Found | null
 }
 
-interface Named {
-  name: string
-  project: string
-}
+interface Named { name: string; project: string }
 
 /** Equal for the versions that share `latest`, aliases and retention. */
 export const collectionOf = ({ name, project }: Named): string => `${name}:${project}`
@@ -31,23 +28,17 @@ export function labelerOf(items: Iterable<Named>): (item: Named) => string {
     if (!first.has(name)) first.set(name, project)
     else if (first.get(name) !== project) shared.add(name)
   }
-  return (item) => (shared.has(item.name) ? `${item.project}/${item.name}` : item.name)
+  return (item) => shared.has(item.name) ? `${item.project}/${item.name}` : item.name
 }
 
 /** A lookup over versions in memory, oldest first. `matches` decides on `latest` and aliases. */
 export function lookupIn<Item extends Named & { version: number }>(
-  items: readonly Item[],
-  matches: (item: Item, alias: string) => boolean,
+  items: readonly Item[], matches: (item: Item, alias: string) => boolean,
 ): Lookup<Item> {
   return {
     projectsOf: (name) => [...new Set(items.filter((one) => one.name === name).map((one) => one.project))],
-    find: (project, name, which) =>
-      items.findLast(
-        (item) =>
-          item.name === name &&
-          item.project === project &&
-          (typeof which === 'number' ? item.version === which : matches(item, which)),
-      ) ?? null,
+    find: (project, name, which) => items.findLast((item) => item.name === name && item.project === project
+      && (typeof which === 'number' ? item.version === which : matches(item, which))) ?? null,
   }
 }
 
@@ -94,16 +85,9 @@ export function resolveReference<Found>(
 ): Found | null {
   const { name, which, projects, others } = scopeOf(reference, lookup, caller)
   if (others !== undefined) {
-    const choices = others
-      .toSorted()
-      .map((project) => `${project}/${reference}`)
-      .join(' or ')
-    throw new RankzeroError(
-      'USAGE',
-      `the project ${caller} has no artifact ${JSON.stringify(name)}; ` +
-        `to read that of another project, use ${choices}`,
-      'include the project in the reference',
-    )
+    const choices = others.toSorted().map((project) => `${project}/${reference}`).join(' or ')
+    throw new RankzeroError('USAGE', `the project ${caller} has no artifact ${JSON.stringify(name)}; `
+      + `to read that of another project, use ${choices}`, 'include the project in the reference')
   }
   const lookupFor = (project: string): Lookup<Found> =>
     which === LATEST && own?.projectsOf(name).includes(project) ? own : lookup
@@ -113,9 +97,7 @@ export function resolveReference<Found>(
     .filter(({ found }) => found !== null)
   if (matches.length <= 1) return matches[0]?.found ?? null
   const choices = matches.map(({ project }) => `${project}/${reference}`).join(' or ')
-  throw new RankzeroError(
-    'USAGE',
+  throw new RankzeroError('USAGE',
     `the artifact ${JSON.stringify(reference)} is ambiguous (several projects have it): use ${choices}`,
-    'include the project in the reference, or set --project or RANKZERO_PROJECT',
-  )
+    'include the project in the reference, or set --project or RANKZERO_PROJECT')
 }

@@ -70,7 +70,8 @@ export class Registry {
    */
   commit(version: NewVersion, call?: Call): Version {
     const why = whyNoName(version.name)
-    if (why !== null) throw new RankzeroError('USAGE', `invalid artifact name: ${why}`, 'choose another name')
+    if (why !== null) throw new RankzeroError('USAGE', `invalid artifact name: ${why}`,
+      'choose another name')
     const files = arranged(version.files)
     const made = this.#file.write(() => commitVersion(this.#file, version, files, call))
     this.#publish()
@@ -79,9 +80,7 @@ export class Registry {
 
   /** Replaces the metrics of versions, for values that were logged after the commit. */
   setMetrics(updates: readonly MetricsUpdate[]): void {
-    this.#file.write(() => {
-      for (const update of updates) setMetrics(this.#file, update)
-    })
+    this.#file.write(() => { for (const update of updates) setMetrics(this.#file, update) })
   }
 
   /** `ids`: all versions that the run's rewinds have abandoned, as `name:3`. Its others are restored. */
@@ -138,9 +137,7 @@ export class Registry {
   /** By name and number. `run`: all that it has said, also where another run was the first. */
   list({ name, run, type }: { name?: string; run?: string; type?: string } = {}): Version[] {
     const filters: [string, string | undefined][] = [
-      ['name = ?', name],
-      ['type = ?', type],
-      ['id IN (SELECT of FROM commits WHERE run = ?)', run],
+      ['name = ?', name], ['type = ?', type], ['id IN (SELECT of FROM commits WHERE run = ?)', run],
     ]
     const given = filters.filter((one): one is [string, string] => one[1] !== undefined)
     const where = [`version < ${UNNUMBERED}`, ...given.map(([sql]) => sql)].join(' AND ')
@@ -171,24 +168,16 @@ export class Registry {
   /** Moves it. @throws RankzeroError USAGE: there is no such version, or can be no such alias. */
   alias(name: string, version: number, alias: string, who: string): void {
     const why = whyNoAlias(alias)
-    if (why !== null) throw new RankzeroError('USAGE', `invalid alias: ${why}`, 'choose another alias')
+    if (why !== null) throw new RankzeroError('USAGE', `invalid alias: ${why}`,
+      'choose another alias')
     this.#change({ name, version, who }, (by) => moveAlias(this.#file, by, alias))
   }
 
   /** When the alias was last moved to this version, in ms since the epoch, or 0. */
   movedAt(name: string, version: number, alias: string): number {
-    return (
-      this.#file.read(() =>
-        this.#file.number(
-          `SELECT max(at) FROM audit WHERE what = 'alias' AND name = ? AND version = ?
-        AND (detail = ? OR instr(detail, ?) = 1)`,
-          name,
-          version,
-          alias,
-          `${alias}, before ${name}:`,
-        ),
-      ) ?? 0
-    )
+    return this.#file.read(() => this.#file.number(
+      `SELECT max(at) FROM audit WHERE what = 'alias' AND name = ? AND version = ?
+        AND (detail = ? OR instr(detail, ?) = 1)`, name, version, alias, `${alias}, before ${name}:`)) ?? 0
   }
 
   /** `value` null removes it. @throws RankzeroError USAGE: there is no such version. */
@@ -206,9 +195,8 @@ export class Registry {
 
   /** The oldest first. */
   audit(): AuditLine[] {
-    const rows = this.#file.read(() =>
-      this.#file.all('SELECT at, who, what, name, version, detail FROM audit ORDER BY id'),
-    )
+    const rows = this.#file.read(() => this.#file.all(
+      'SELECT at, who, what, name, version, detail FROM audit ORDER BY id'))
     return rows as unknown as AuditLine[]
   }
 
@@ -238,11 +226,8 @@ export class Registry {
   #change({ name, version, who }: Omit<By, 'at'>, work: (by: By) => void): void {
     this.#file.write(() => {
       if (versionsWhere(this.#file, 'name = ? AND version = ?', name, version).length === 0) {
-        throw new RankzeroError(
-          'USAGE',
-          `version ${name}:${version} does not exist`,
-          'see rankzero artifacts list',
-        )
+        throw new RankzeroError('USAGE', `version ${name}:${version} does not exist`,
+          'see rankzero artifacts list')
       }
       work({ name, version, who, at: this.#now() })
     })

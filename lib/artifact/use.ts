@@ -65,23 +65,16 @@ export interface Described extends Version {
 }
 
 const describe = (registry: Registry, version: Version): Omit<Described, 'entries'> => ({
-  ...version,
-  numbers: registry.numbersOf(version),
-  reference: referenceOf(version),
+  ...version, numbers: registry.numbersOf(version), reference: referenceOf(version),
   isLatest: registry.isLatest(version),
 })
 
 /** For the wandb and Comet drop-ins. @throws RankzeroError USAGE, as `useVersion`. */
 export const describeVersion = (
-  parent: string,
-  reference: string,
-  project?: string,
-  by = THIS_PROCESS,
-): Described =>
-  withVersion({ parent, reference, project }, by, (registry, version) => ({
-    ...describe(registry, version),
-    entries: registry.files(version),
-  }))
+  parent: string, reference: string, project?: string, by = THIS_PROCESS,
+): Described => withVersion({ parent, reference, project }, by, (registry, version) => ({
+  ...describe(registry, version), entries: registry.files(version),
+}))
 
 /** For wandb's `logged_artifacts()`. It fetches no files. */
 export function versionsOfRun(parent: string, run: string): Omit<Described, 'entries'>[] {
@@ -96,9 +89,7 @@ export function versionsOfRun(parent: string, run: string): Omit<Described, 'ent
 }
 
 function withVersion<T>(
-  wanted: Wanted,
-  { holder, journal, isRemote }: Caller,
-  work: (registry: Registry, version: Version) => T,
+  wanted: Wanted, { holder, journal, isRemote }: Caller, work: (registry: Registry, version: Version) => T,
 ): T {
   const { parent, reference, project } = wanted
   let own = reference
@@ -115,11 +106,8 @@ function withVersion<T>(
   try {
     const version = registry?.find(own, project, run) ?? null
     if (version === null) {
-      throw new RankzeroError(
-        'USAGE',
-        `version ${JSON.stringify(reference)} not found in ${parent}`,
-        'see rankzero artifacts list',
-      )
+      throw new RankzeroError('USAGE', `version ${JSON.stringify(reference)} not found in ${parent}`,
+        'see rankzero artifacts list')
     }
     return work(registry!, version)
   } finally {
@@ -136,8 +124,7 @@ function blockOn<T>(waits: Generator<number, T>): T {
 }
 
 function link(parent: string, path: string, files: readonly ArtifactFile[]): void {
-  const own = files
-    .filter(({ uri }) => uri === undefined)
+  const own = files.filter(({ uri }) => uri === undefined)
     .map(({ path: name, rank, size, sha256 }) => ({ name, rank, content: { size: size!, sha256: sha256! } }))
   for (const { name, rank, content } of own) mustBeIntact(parent, name, rank, content)
   if (existsSync(path)) return
@@ -167,11 +154,8 @@ function mustBeIntact(parent: string, name: string, rank: number, content: Conte
   if (existsSync(path)) {
     throw new RankzeroError('DAMAGED', `the content of ${name} is damaged or unreadable: ${path}`, REPAIR)
   }
-  throw new RankzeroError(
-    'DAMAGED',
-    `the content of ${name} is missing from ${parent}/.assets`,
-    `copy .assets/${content.sha256} from the node of rank ${rank}, which logged it`,
-  )
+  throw new RankzeroError('DAMAGED', `the content of ${name} is missing from ${parent}/.assets`,
+    `copy .assets/${content.sha256} from the node of rank ${rank}, which logged it`)
 }
 
 function makeReadOnly(path: string): void {

@@ -28,22 +28,13 @@ export function latestOf(file: RegistryFile, project: string, name: string, run?
   )
 }
 
-export const nextNumber = (file: RegistryFile, name: string): number =>
-  1 +
-  Math.max(
-    file.number('SELECT max(version) FROM versions WHERE name = ?', name) ?? 0,
-    file.isMirror ? UNNUMBERED : 0,
-  )
+export const nextNumber = (file: RegistryFile, name: string): number => 1 + Math.max(
+  file.number('SELECT max(version) FROM versions WHERE name = ?', name) ?? 0, file.isMirror ? UNNUMBERED : 0)
 
 /** The number of the project's version with this alias. */
 export const aliasedBy = (file: RegistryFile, project: string, name: string, alias: string): number | null =>
-  file.number(
-    `SELECT max(version) FROM aliases JOIN versions USING (name, version)
-    WHERE name = ? AND alias = ? AND project = ?`,
-    name,
-    alias,
-    project,
-  )
+  file.number(`SELECT max(version) FROM aliases JOIN versions USING (name, version)
+    WHERE name = ? AND alias = ? AND project = ?`, name, alias, project)
 
 /** `run`: for the `own` lookup of `resolveReference`. */
 export const lookupOf = (file: RegistryFile, run?: string): Lookup<Version> => ({
@@ -72,15 +63,12 @@ export const versionsWhere = (file: RegistryFile, where: string, ...values: Valu
 
 /** Each by its number, and by each of its aliases. An alias names its project where projects share it. */
 export function publishedIn(file: RegistryFile): Published[] {
-  const rows = file
-    .all(`SELECT name, project, version AS which, manifest FROM versions WHERE removed IS NULL
+  const rows = file.all(`SELECT name, project, version AS which, manifest FROM versions WHERE removed IS NULL
     UNION ALL SELECT name, project, alias, manifest FROM aliases JOIN versions USING (name, version)
-    WHERE removed IS NULL ORDER BY name, which`)
-    .map(({ name, project, which, manifest }) => ({
-      name: `${String(name)}:${String(which)}`,
-      project: String(project),
-      manifest: JSON.parse(String(manifest)) as Descriptor,
-    }))
+    WHERE removed IS NULL ORDER BY name, which`).map(({ name, project, which, manifest }) => ({
+    name: `${String(name)}:${String(which)}`, project: String(project),
+    manifest: JSON.parse(String(manifest)) as Descriptor,
+  }))
   const labelOf = labelerOf(rows)
   return rows.map((row) => ({ reference: labelOf(row), manifest: row.manifest }))
 }
@@ -88,21 +76,16 @@ export function publishedIn(file: RegistryFile): Published[] {
 function read(file: RegistryFile, where: string, ...values: Value[]): Version[] {
   const verified = file.isFormat1() ? 'false' : 'id IN (SELECT id FROM verified)'
   const rows = file.all(
-    `SELECT *, ${verified} AS verified FROM versions WHERE ${where} ORDER BY name, version`,
-    ...values,
-  )
+    `SELECT *, ${verified} AS verified FROM versions WHERE ${where} ORDER BY name, version`, ...values)
   const [first] = rows
-  const [of, ...wanted] =
-    rows.length === 1
-      ? (['WHERE name = ? AND version = ?', first!['name']!, first!['version']!] as const)
-      : ['']
+  const [of, ...wanted] = rows.length === 1
+    ? ['WHERE name = ? AND version = ?', first!['name']!, first!['version']!] as const : ['']
   const aliases = grouped(file.all(`SELECT * FROM aliases ${of}`, ...wanted))
   const tags = grouped(file.all(`SELECT * FROM tags ${of}`, ...wanted))
   return rows.map((row) => {
     const own = idOf(row)
     const version = {
-      ...versionOf(row),
-      aliases: (aliases.get(own) ?? []).map(({ alias }) => String(alias)),
+      ...versionOf(row), aliases: (aliases.get(own) ?? []).map(({ alias }) => String(alias)),
       tags: Object.fromEntries((tags.get(own) ?? []).map(({ key, value }) => [String(key), String(value)])),
     }
     return { ...version, abandoned: isAbandoned(version) }
@@ -126,22 +109,13 @@ function versionOf(row: SqlRow): Omit<Version, 'aliases' | 'tags' | 'abandoned'>
   const json = <T>(key: string): T => JSON.parse(text(key)) as T
   const missing = json<number[]>('missing')
   return {
-    name: text('name'),
-    version: Number(row['version']),
-    type: text('type'),
+    name: text('name'), version: Number(row['version']), type: text('type'),
     digest: json<Descriptor>('manifest').digest.replace('sha256:', ''),
-    files: Number(row['files']),
-    bytes: Number(row['bytes']),
-    missing,
+    files: Number(row['files']), bytes: Number(row['bytes']), missing,
     state: missing.length === 0 ? 'complete' : 'incomplete',
-    run: text('run'),
-    project: text('project'),
-    key: text('key'),
-    step: row['step'] === null ? null : Number(row['step']),
-    at: Number(row['at']),
-    metrics: json('metrics'),
-    metadata: json('metadata'),
-    used: json('used'),
+    run: text('run'), project: text('project'), key: text('key'),
+    step: row['step'] === null ? null : Number(row['step']), at: Number(row['at']),
+    metrics: json('metrics'), metadata: json('metadata'), used: json('used'),
     metricsVerified: Number(row['verified']) === 1,
   }
 }

@@ -49,18 +49,8 @@ import { RowWarnings } from './rows/warnings.ts'
 import { Systems } from './metadata/system-metrics.ts'
 import { Timeline, type Surroundings } from './rewinds/timeline.ts'
 import type {
-  Batch,
-  BeatFacts,
-  Cut,
-  EndedBody,
-  Entry,
-  EventView,
-  InstanceBooks,
-  MemberView,
-  NoteDraft,
-  Notes,
-  SealBody,
-  StateOptions,
+  Batch, BeatFacts, Cut, EndedBody, Entry, EventView, InstanceBooks, MemberView, NoteDraft, Notes,
+  SealBody, StateOptions,
 } from './types.ts'
 import { memberView, metricView } from './views.ts'
 
@@ -144,52 +134,31 @@ export class State {
       this.note(entry)
     } catch (cause) {
       // Of a ledger that the disk has changed: what it decided cannot be known any more.
-      throw new RankzeroError(
-        'DAMAGED',
-        `entry ${entry.pos} of the ledger, ${entry.kind}, cannot be read: ` + messageOf(cause),
-        'check the disk; earlier entries are intact',
-        { cause },
-      )
+      throw new RankzeroError('DAMAGED', `entry ${entry.pos} of the ledger, ${entry.kind}, cannot be read: `
+        + messageOf(cause), 'check the disk; earlier entries are intact', { cause })
     }
   }
 
   private note(entry: Extract<Entry, { type: 'note' }>): void {
     const body = entry.body as never
     switch (entry.kind as keyof Notes) {
-      case 'joined':
-        return this.joined(body, entry.at)
-      case 'conflict':
-        return this.conflict(body)
-      case 'heir':
-        return this.heir(body)
-      case 'launch':
-        return this.launch(body)
-      case 'summary':
-        return this.summaries.apply(body, this.roster.list)
-      case 'cut':
-        return this.cut(body)
-      case 'retraining':
-        return this.timeline.retraining(body, this.surroundings())
-      case 'skip':
-        return applySkip(this.roster, body)
-      case 'ended':
-        return this.ended(body)
-      case 'waiting':
-        return addWaiting(this.roster, body, entry.pos)
-      case 'seal':
-        return this.seal(body, entry.at)
-      case 'release':
-        return this.releaseRows(body, entry.at)
-      case 'amend':
-        return this.amend(entry.at)
-      case 'repeat':
-        return this.repeat(body, entry.at)
-      case 'outbox':
-        return applyNote(this.standing((body as Notes['outbox']).backend), body)
-      case 'event':
-        return this.eventLog.event(body)
-      case 'finding':
-        return this.findings.take(body)
+      case 'joined': return this.joined(body, entry.at)
+      case 'conflict': return this.conflict(body)
+      case 'heir': return this.heir(body)
+      case 'launch': return this.launch(body)
+      case 'summary': return this.summaries.apply(body, this.roster.list)
+      case 'cut': return this.cut(body)
+      case 'retraining': return this.timeline.retraining(body, this.surroundings())
+      case 'skip': return applySkip(this.roster, body)
+      case 'ended': return this.ended(body)
+      case 'waiting': return addWaiting(this.roster, body, entry.pos)
+      case 'seal': return this.seal(body, entry.at)
+      case 'release': return this.releaseRows(body, entry.at)
+      case 'amend': return this.amend(entry.at)
+      case 'repeat': return this.repeat(body, entry.at)
+      case 'outbox': return applyNote(this.standing((body as Notes['outbox']).backend), body)
+      case 'event': return this.eventLog.event(body)
+      case 'finding': return this.findings.take(body)
       case 'totals': {
         const { detector, totals } = body as Notes['totals']
         this.findings.totals.set(detector, totals)
@@ -200,31 +169,18 @@ export class State {
         this.endedAt = this.session['state'] === 'ended' ? entry.at : null
         if (this.endedAt !== null) this.runEnded(body, entry.at)
         return
-      case 'overwrites':
-        this.overwrites = body
-        return
-      case 'row-reports':
-        return this.rowWarnings.add(body as Notes['row-reports'])
-      case 'comet-writer':
-        return this.comet?.chooseWriter(this.roster, body)
-      case 'fork':
-        this.fork = body
-        return
-      case 'aside':
-        this.aside.push(body)
-        return
-      case 'gap':
-        this.gaps.push(body)
-        return
-      case 'part':
-        return this.artifacts.stored(body)
+      case 'overwrites': this.overwrites = body; return
+      case 'row-reports': return this.rowWarnings.add(body as Notes['row-reports'])
+      case 'comet-writer': return this.comet?.chooseWriter(this.roster, body)
+      case 'fork': this.fork = body; return
+      case 'aside': this.aside.push(body); return
+      case 'gap': this.gaps.push(body); return
+      case 'part': return this.artifacts.stored(body)
       case 'version':
         this.savedSteps.saved(body, this.artifacts.callsOf((body as Notes['version']).key))
         return this.artifacts.committed(body)
-      case 'lost-versions':
-        return void (this.artifacts.lost = (body as Notes['lost-versions']).ids)
-      case 'damaged':
-        return this.damaged((body as Notes['damaged']).what)
+      case 'lost-versions': return void (this.artifacts.lost = (body as Notes['lost-versions']).ids)
+      case 'damaged': return this.damaged((body as Notes['damaged']).what)
       case 'term': {
         const { term, host } = body as Notes['term']
         this.term = term
@@ -237,12 +193,9 @@ export class State {
 
   /** What to append for an instance of a HELLO; nothing if it is known. Apply it before the first batch. */
   join(
-    origin: Origin,
-    first: number,
-    now: number,
-    known: Partial<Pick<Notes['joined'], 'ledgerBefore' | 'offset' | 'blur' | 'layouts' | 'rank'>> & {
-      legacy?: boolean | undefined
-    } = {},
+    origin: Origin, first: number, now: number,
+    known: Partial<Pick<Notes['joined'], 'ledgerBefore' | 'offset' | 'blur' | 'layouts' | 'rank'>>
+      & { legacy?: boolean | undefined } = {},
   ): NoteDraft[] {
     this.woke ??= now
     if (this.roster.get(origin.instance) !== undefined) {
@@ -251,14 +204,8 @@ export class State {
     }
     const { ledgerBefore = null, offset = 0, rank, legacy = false, ...more } = known
     const body = {
-      origin,
-      first,
-      ledgerBefore,
-      offset,
-      ...more,
-      ...this.poolRanks.assign(origin),
-      ...(rank !== undefined && { rank }),
-      ...(!legacy && { launches: true as const }),
+      origin, first, ledgerBefore, offset, ...more, ...this.poolRanks.assign(origin),
+      ...rank !== undefined && { rank }, ...!legacy && { launches: true as const },
     }
     return [{ type: 'note', at: now, kind: 'joined', body }]
   }
@@ -289,7 +236,7 @@ export class State {
     const amends = this.rates.delaysAmends ? [] : this.amends(now)
     if (seals.length > 0 && this.passesRewind()) return [...verdicts, ...amends, ...seals]
     const again = options.ascends === true ? repeatsDue(metrics, now, false) : []
-    return [...verdicts, ...seals, ...(due ? amends : []), ...again]
+    return [...verdicts, ...seals, ...due ? amends : [], ...again]
   }
 
   /**
@@ -355,8 +302,7 @@ export class State {
 
   /** The newest row of each metric, in order of first appearance. */
   metrics(limit: number): MetricStatus[] {
-    return this.catalogue.list
-      .slice(0, limit)
+    return this.catalogue.list.slice(0, limit)
       .map((metric) => {
         const view = metricView(metric, this.merge, this.catalogue, this.roster.roles.get(metric.role)!)
         const overall = this.rates.overallOf(metric)
@@ -368,8 +314,7 @@ export class State {
   books(members: readonly Member[] = this.roster.list): InstanceBooks[] {
     const open = this.merge.openPoints(this.catalogue.shapes)
     const asides = this.aside.length > 0
-    return members
-      .filter(({ rank }) => rank !== null)
+    return members.filter(({ rank }) => rank !== null)
       .map((member) => booksOf(member, open.get(member.index) ?? 0, asides))
   }
 
@@ -379,22 +324,11 @@ export class State {
 
   /** @param activity What probes show, by role. Only a live aggregator knows it. */
   health(now: number, activity: HealthFacts['activity'] = new Map()): HealthStatus {
-    const {
-      roster: members,
-      woke,
-      options: { joinTimeoutMs },
-    } = this
+    const { roster: members, woke, options: { joinTimeoutMs } } = this
     const over = this.isEnding
     const [findings, isPartial] = [this.findings.list(), this.session['status'] === 'partial']
     return this.wellbeing.view({
-      members,
-      now,
-      woke: woke ?? -Infinity,
-      joinTimeoutMs,
-      over,
-      isPartial,
-      findings,
-      activity,
+      members, now, woke: woke ?? -Infinity, joinTimeoutMs, over, isPartial, findings, activity,
     })
   }
 
@@ -421,9 +355,8 @@ export class State {
 
   /** Of an agent's own instance, or of derived values. The end of a run waits for neither. */
   isIncidental(entry: Entry): boolean {
-    const body = entry.type === 'note' ? (entry.body as Partial<Notes['joined'] & EndedBody> | null) : null
-    const instance =
-      entry.type === 'batch' ? entry.instance : (body?.origin?.instance ?? body?.instance ?? '')
+    const body = entry.type === 'note' ? entry.body as Partial<Notes['joined'] & EndedBody> | null : null
+    const instance = entry.type === 'batch' ? entry.instance : body?.origin?.instance ?? body?.instance ?? ''
     const member = this.roster.get(instance)
     return member !== undefined && (member.isDerived || member.unpack().origin.role === 'agent')
   }
@@ -435,11 +368,7 @@ export class State {
 
   /** For lib/query: what points and rows are named and ordered by. */
   inside(): {
-    members: Members
-    metrics: Metrics
-    systems: Metrics
-    stream: RowStream | null
-    timeline: Timeline
+    members: Members; metrics: Metrics; systems: Metrics; stream: RowStream | null; timeline: Timeline
     merge: Pick<Merge, 'amendedAt'>
   } {
     const { roster: members, catalogue: metrics, systems, stream, timeline, merge } = this
@@ -509,11 +438,8 @@ export class State {
     const { timeline, catalogue, archives } = this
     timeline.renew(role, this.surroundings())
     archives.collect({
-      pos: this.pos,
-      launches: timeline.launches,
-      open: () => this.merge.openPoints(catalogue.shapes),
-      hasAside: this.aside.length > 0,
-      sizes: this.options.archiveSizes,
+      pos: this.pos, launches: timeline.launches, open: () => this.merge.openPoints(catalogue.shapes),
+      hasAside: this.aside.length > 0, sizes: this.options.archiveSizes,
     })
     dropFinishedCalls(this.calls, this.roster.list)
     this.packArchives()
@@ -526,13 +452,10 @@ export class State {
       [...timeline.rewinds.values()].flat().flatMap(({ resolved }) => resolved?.cut.scores ?? [])
     // Also those of other rewinds, which this one may undo, and its own, if it is undone.
     const earlier = body.cut.isUndone === true ? scoresOf() : []
-    const rewind = timeline.cut(
-      body,
-      this.surroundings((family, step) => {
-        changed.set(family, step)
-        this.rewound(family, step)
-      }),
-    )
+    const rewind = timeline.cut(body, this.surroundings((family, step) => {
+      changed.set(family, step)
+      this.rewound(family, step)
+    }))
     if (rewind === undefined) return
     for (const [family, from] of changed) markRestored(family, from, rewind, timeline)
     for (const { metrics: ranges, step } of [...earlier, ...scoresOf()]) {

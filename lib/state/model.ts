@@ -260,39 +260,11 @@ export interface Details {
 }
 
 const newDetails = ({ origin, first, ledgerBefore }: Notes['joined'], joinedAt: number): Details => ({
-  origin,
-  joinedAt,
-  pos: 0,
-  first,
-  ledgerBefore,
-  acked: first - 1,
-  stored: 0,
-  records: new Map(),
-  holder: null,
-  ended: null,
-  open: null,
-  end: null,
-  tracks: new Map(),
-  stretches: new Map(),
-  highest: -1,
-  highestOwn: -1,
-  firstLoggedAt: Infinity,
-  loggedAt: -Infinity,
-  held: [],
-  lastStep: null,
-  textLines: 0,
-  badWeights: 0,
-  pace: null,
-  admitted: 0,
-  duplicates: 0,
-  lostInBand: 0,
-  lostSkipped: 0,
-  skips: 0,
-  refused: 0,
-  delivered: 0,
-  superseded: 0,
-  rejected: 0,
-  holes: [],
+  origin, joinedAt, pos: 0, first, ledgerBefore, acked: first - 1, stored: 0, records: new Map(),
+  holder: null, ended: null, open: null, end: null, tracks: new Map(),
+  stretches: new Map(), highest: -1, highestOwn: -1, firstLoggedAt: Infinity, loggedAt: -Infinity, held: [],
+  lastStep: null, textLines: 0, badWeights: 0, pace: null, admitted: 0, duplicates: 0, lostInBand: 0,
+  lostSkipped: 0, skips: 0, refused: 0, delivered: 0, superseded: 0, rejected: 0, holes: [],
 })
 
 /** Holds the details of processes that ended long ago, serialized (archive.ts). */
@@ -345,12 +317,7 @@ export class Member {
   details: Details | null
 
   constructor(
-    index: number,
-    body: Notes['joined'],
-    at: number,
-    clock: Clock,
-    rank: Rank | null,
-    seat: Rank | null,
+    index: number, body: Notes['joined'], at: number, clock: Clock, rank: Rank | null, seat: Rank | null,
   ) {
     const { instance, startedAt, shared, inherited } = body.origin
     this.index = index
@@ -363,7 +330,7 @@ export class Member {
     this.isInherited = inherited !== undefined
     this.isDerived = body.origin.derivedFrom !== undefined
     this.hasOldRules = body.origin.rewindRules === undefined
-    this.job = this.isInherited ? null : (body.origin.follows?.jobs ?? null)
+    this.job = this.isInherited ? null : body.origin.follows?.jobs ?? null
     this.details = newDetails(body, at)
   }
 
@@ -433,11 +400,7 @@ export const nameOf = ({ metrics }: Pick<Family, 'metrics'>): string =>
   present(metrics[0], 'a family has a metric').name
 
 /** The start of a pass other than the first. `step`: that of `resume()`, null if it was not called. */
-export interface Turn {
-  seq: number
-  time: number
-  step: number | null
-}
+export interface Turn { seq: number; time: number; step: number | null }
 
 /** A call of `resume()` or `load_state_dict()`. `time` is by the aggregator's clock. */
 export interface Call {
@@ -497,13 +460,7 @@ export class Presence {
   get extent(): [first: number, last: number] {
     if (this.archive !== null) return this.archivedExtent!
     const stretches = this.unpack()
-    return [
-      least(stretches.map(({ first }) => first)),
-      greatest(
-        stretches.map(({ steps }) => steps.top),
-        -1,
-      ),
-    ]
+    return [least(stretches.map(({ first }) => first)), greatest(stretches.map(({ steps }) => steps.top), -1)]
   }
 }
 

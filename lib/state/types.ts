@@ -137,12 +137,7 @@ export interface ForkBody extends ForkStatus {
 }
 
 /** `instance` and `seq`: one call of the rewind. `pos`: the last entry that was taken into account. */
-export interface CutBody {
-  instance: InstanceId
-  seq: number
-  pos: number
-  cut: Cut
-}
+export interface CutBody { instance: InstanceId; seq: number; pos: number; cut: Cut }
 
 /** `instance` and `seq`: a load, or with seq 0 a process of the launch. `metrics`: ranges of IDs. */
 export interface RetrainingBody extends Omit<CutBody, 'cut'> {
@@ -352,11 +347,7 @@ export interface Audit {
 
 /** Assets or versions at one backend: logged = delivered + rejected + pending + lost. */
 export interface FileBooks {
-  logged: number
-  delivered: number
-  rejected: number
-  pending: number
-  lost?: number
+  logged: number; delivered: number; rejected: number; pending: number; lost?: number
 }
 
 type Stored = number | string
@@ -370,7 +361,4 @@ export interface Summary {
 }
 
 /** `pos`: the last ledger entry that the summaries take into account. */
-export interface SummaryBody {
-  pos: number
-  metrics: Summary[]
-}
+export interface SummaryBody { pos: number; metrics: Summary[] }

@@ -32,31 +32,17 @@ it("resolves a bare name in the caller's project, or without one in the only pro
   commit('5', { project: '/Users/ann@lab:x', name: 'deep/data' })
   const numbers = (project: string | undefined, ...references: string[]): unknown[] =>
     references.map((reference) => registry.find(reference, project)?.version ?? null)
-  expect(numbers('a', 'net', 'net:best', 'net:3', 'b/net', 'b/net:best', 'b/net:1')).toEqual([
-    2,
-    1,
-    3,
-    4,
-    3,
-    null,
-  ])
+  expect(numbers('a', 'net', 'net:best', 'net:3', 'b/net', 'b/net:best', 'b/net:1'))
+    .toEqual([2, 1, 3, 4, 3, null])
   expect(numbers('b', 'net:latest', 'net:best', 'net:production')).toEqual([4, 3, null])
   expect(() => registry.find('deep/data', 'b')).toThrow('use /Users/ann@lab:x/deep/data')
   expect(numbers(undefined, 'deep/data')).toEqual([1])
-  expect(numbers(undefined, 'net:2', 'net:production', '/Users/ann@lab:x/deep/data:1', 'c/net')).toEqual([
-    2,
-    1,
-    1,
-    null,
-  ])
+  expect(numbers(undefined, 'net:2', 'net:production', '/Users/ann@lab:x/deep/data:1', 'c/net'))
+    .toEqual([2, 1, 1, null])
   for (const project of [undefined, 'c']) {
     expect(() => artifacts({ dir, project }).find('net:best')).toThrow('use a/net:best or b/net:best')
   }
-  expect(
-    artifacts({ dir, project: 'a' })
-      .list({ name: 'net' })
-      .map(({ version }) => version),
-  ).toEqual([1, 2])
+  expect(artifacts({ dir, project: 'a' }).list({ name: 'net' }).map(({ version }) => version)).toEqual([1, 2])
   expect(artifacts({ dir, project: 'b' }).alias('net', 'best')).toMatchObject({ version: 4 })
   expect(numbers(undefined, 'a/net:best', 'b/net:best')).toEqual([1, 4])
   expect(readFileSync(join(storeOf(dir), 'index.json'), 'utf8')).toMatch(/"a\/net:best".*"net:production"/)
@@ -85,10 +71,8 @@ it('lists each project on its own in the dashboard', async () => {
   const data = new ArtifactData({ dir: shared().dir, list: () => [] } as unknown as RunSource)
   const ask = (show: 'overview' | 'name' | 'version', of: string) => data.answer({ ...FIRST_PAGE, show, of })
   expect(await ask('overview', '')).toMatchObject({ names: { rows: [{ name: 'b/net' }, { name: 'a/net' }] } })
-  expect(await ask('name', 'a/net')).toMatchObject({
-    versions: { rows: [{ id: 'net:2', aliases: ['latest'] }, { id: 'net:1' }] },
-    history: { total: 2 },
-  })
+  expect(await ask('name', 'a/net')).toMatchObject(
+    { versions: { rows: [{ id: 'net:2', aliases: ['latest'] }, { id: 'net:1' }] }, history: { total: 2 } })
   expect(await ask('version', 'a/net:best')).toMatchObject({ id: 'net:1', metricsVerified: false })
   expect(await ask('version', 'b/net:latest')).toMatchObject({ id: 'net:4', metricsVerified: true })
   expect(await ask('version', 'net:latest')).toEqual({ problem: expect.stringContaining('ambiguous') })
@@ -103,44 +87,23 @@ it('gives runs in Python and Node the model of their own project, however that i
     expect(code, stderr).toBe(0)
     return stdout
   }
-  await output(
-    PYTHON,
-    script(
-      place,
-      `import rankzero
+  await output(PYTHON, script(place, `import rankzero
 for project in ("a", "b"):
     with rankzero.init(project=project) as run:
-        run.artifact("ckpt", project.encode()).wait(60)`,
-    ),
-  )
-  const python = (options: string): string[] => [
-    PYTHON,
-    script(
-      place,
-      `import glob, rankzero
+        run.artifact("ckpt", project.encode()).wait(60)`))
+  const python = (options: string): string[] => [PYTHON, script(place, `import glob, rankzero
 path = rankzero.init(${options}).use("ckpt:latest")
 listed = rankzero.artifacts().list("ckpt")
-print(open(glob.glob(path + "/*")[0]).read(), *[one["project"] for one in listed])`,
-    ),
-  ]
-  const node = (options: string): string[] => [
-    process.execPath,
-    script(
-      place,
-      `
+print(open(glob.glob(path + "/*")[0]).read(), *[one["project"] for one in listed])`)]
+  const node = (options: string): string[] => [process.execPath, script(place, `
 import { readdirSync, readFileSync } from 'node:fs'
 import { init } from '${dist}/index.js'
 import { artifacts } from '${dist}/read.js'
 const path = init(${options}).use('ckpt:latest')
 const text = readFileSync(path + '/' + readdirSync(path)[0], 'utf8')
-console.log(text, artifacts().find('ckpt').project)`,
-      'use.mjs',
-    ),
-  ]
-  expect([await output(...python('project="a"')), await output(...node('{ project: "a" }'))]).toEqual([
-    'a a\n',
-    'a a\n',
-  ])
+console.log(text, artifacts().find('ckpt').project)`, 'use.mjs')]
+  expect([await output(...python('project="a"')), await output(...node('{ project: "a" }'))])
+    .toEqual(['a a\n', 'a a\n'])
   const ambiguous = await place.run(['artifacts', 'get', 'ckpt', '--out', 'out'])
   expect([ambiguous.code, ambiguous.stderr]).toEqual([2, expect.stringContaining('a/ckpt')])
   expect(await output('artifacts', 'list', 'ckpt')).toMatch(/a\/ckpt:1 +latest.*\n.*b\/ckpt:2 +latest/)
@@ -160,18 +123,10 @@ it('gives a resumed run its own newest version, in each client and drop-in', asy
     expect(code, stderr).toBe(0)
     return stdout
   }
-  const python = (key: string, code: string): Promise<string> =>
-    output(
-      key,
-      PYTHON,
-      script(
-        place,
-        `
-import glob, json, pathlib, rankzero
+  const start = `import glob, json, pathlib, rankzero
 def show(path): print(open(glob.glob(path + "/*")[0]).read())
-${code}`,
-      ),
-    )
+`
+  const python = (key: string, code: string) => output(key, PYTHON, script(place, start + code))
   // Each version precedes its state.
   await python(
     'a',
@@ -191,35 +146,17 @@ for epoch in (2, 3): run.log({"loss": 2}, step=epoch)`,
   const native = 'show(rankzero.init(project="p").use("ckpt"))'
   expect(await python('c', native)).toBe('b\n')
   expect(await python('a', native)).toBe('a1\n')
-  expect(
-    await python(
-      'a',
-      `import rankzero.wandb as wandb
+  const wandb = `import rankzero.wandb as wandb
 wandb.init(project="p")
-show(wandb.use_artifact("team/p/ckpt:latest").download())`,
-    ),
-  ).toBe('a1\n')
-  expect(
-    await python(
-      'a',
-      `import rankzero.comet as comet
+show(wandb.use_artifact("team/p/ckpt:latest").download())`
+  expect(await python('a', wandb)).toBe('a1\n')
+  const comet = `import rankzero.comet as comet
 comet.start(project_name="p").get_artifact("ckpt").download("comet")
-show("comet")`,
-    ),
-  ).toBe('a1\n')
-  expect(
-    await output(
-      'a',
-      process.execPath,
-      script(
-        place,
-        `
-import { readdirSync, readFileSync } from 'node:fs'
+show("comet")`
+  expect(await python('a', comet)).toBe('a1\n')
+  const node = `import { readdirSync, readFileSync } from 'node:fs'
 import { init } from '${dist}/index.js'
 const path = init({ project: 'p' }).use('ckpt')
-console.log(readFileSync(path + '/' + readdirSync(path)[0], 'utf8'))`,
-        'use.mjs',
-      ),
-    ),
-  ).toBe('a1\n')
+console.log(readFileSync(path + '/' + readdirSync(path)[0], 'utf8'))`
+  expect(await output('a', process.execPath, script(place, node, 'use.mjs'))).toBe('a1\n')
 })

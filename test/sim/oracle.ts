@@ -19,7 +19,7 @@ export interface Writer {
   isRejected: boolean
   /** What is added to the times of its records. */
   offset: number
-  /** By metric: the last step that its launch leaves of earlier ones, by training them again without a call. */
+  /** By metric: the last step that its launch leaves of earlier ones, by retraining without a call. */
   retrained?: ReadonlyMap<string, number> | undefined
 }
 

@@ -104,13 +104,12 @@ export class Versions implements Part {
     if (!this.#options.session.isChanging) this.#commitAll(false)
     if (this.#metrics.isStale()) this.#updateMetrics()
     const { used } = this.#options.state.artifacts
-    if (now >= this.#leaseAt || used.size > this.#leased)
-      this.#guarded('cannot renew the gc lease', () => {
-        this.#leaseAt = now + ARTIFACT_LEASE_MS / 4
-        this.#leased = used.size
-        if (![...used].every(isUri)) this.#bucket?.reservations.changed('uses')
-        this.#lease(now + ARTIFACT_LEASE_MS)
-      })
+    if (now >= this.#leaseAt || used.size > this.#leased) this.#guarded('cannot renew the gc lease', () => {
+      this.#leaseAt = now + ARTIFACT_LEASE_MS / 4
+      this.#leased = used.size
+      if (![...used].every(isUri)) this.#bucket?.reservations.changed('uses')
+      this.#lease(now + ARTIFACT_LEASE_MS)
+    })
   }
 
   /** The last versions; who is missing then is missing. Takes `endMs` at most. */
@@ -148,7 +147,7 @@ export class Versions implements Part {
       return state.roster.get(instance) !== undefined || session.closing ? this.#bucket.answer() : null
     }
     try {
-      const registry = hasRegistry(this.#parent) ? (this.#registry ??= openRegistry(this.#parent)) : null
+      const registry = hasRegistry(this.#parent) ? this.#registry ??= openRegistry(this.#parent) : null
       const found = registry?.find(reference, project, run)
       if (!registry || !found) return { version: null }
       // All ranks ask for the same version.
@@ -158,7 +157,7 @@ export class Versions implements Part {
       return { version: referenceOf(found), content: this.#content[1] }
     } catch (error) {
       const isInvalid = error instanceof RankzeroError && error.code === 'USAGE'
-      return { ...(isInvalid && { version: null }), warning: messageOf(error) }
+      return { ...isInvalid && { version: null }, warning: messageOf(error) }
     }
   }
 
@@ -175,7 +174,7 @@ export class Versions implements Part {
   /** Whether the version has all files of this part. */
   contains(reference: string, { list, host }: ArtifactPart): boolean {
     try {
-      const registry = (this.#registry ??= openRegistry(this.#parent))
+      const registry = this.#registry ??= openRegistry(this.#parent)
       const version = registry.find(reference)
       const digests = new Set(version && registry.files(version).map(({ sha256 }) => sha256))
       return (list && this.#filesOf(0, list, host))?.every(({ sha256 }) => digests.has(sha256)) === true
@@ -198,7 +197,7 @@ export class Versions implements Part {
     const { uploader } = this.#options
     if (uploader === null || status.artifacts === undefined) return status
     const unnumbered = uploader.numbers.overdue(status.state === 'ended')
-    const more = { numberedBy: this.#numberedBy, ...(unnumbered.length > 0 && { unnumbered }) }
+    const more = { numberedBy: this.#numberedBy, ...unnumbered.length > 0 && { unnumbered } }
     return { ...status, artifacts: { ...status.artifacts, ...more } }
   }
 
@@ -228,9 +227,7 @@ export class Versions implements Part {
       this.#note('part', { of, seq, host, fault: stored.error })
     })
     let isDone = false
-    void Promise.all(all).then(() => {
-      isDone = true
-    })
+    void Promise.all(all).then(() => { isDone = true })
     for (const begun = monotonicMs(); !isDone; await sleep(ARTIFACT_WAIT_MS)) {
       this.signs = storer.signs
       const now = monotonicMs()
@@ -272,16 +269,14 @@ export class Versions implements Part {
         held.delete(due.name)
       })
       if (!isLast || this.#fault === '') continue
-      for (const {
-        part: { of, seq, host },
-      } of due.parts) {
+      for (const { part: { of, seq, host } } of due.parts) {
         this.#note('part', { of, seq, host, fault: this.#fault })
       }
     }
   }
 
   #lastCallOf({ key }: DueVersion): Piece {
-    return this.#options.state.artifacts.callsOf(key).reduce((a, b) => (b.time > a.time ? b : a))
+    return this.#options.state.artifacts.callsOf(key).reduce((a, b) => b.time > a.time ? b : a)
   }
 
   #isOfThisJob({ member }: Piece): boolean {
@@ -291,18 +286,16 @@ export class Versions implements Part {
 
   #markAbandoned(): void {
     if (!this.#abandoned.isStale) return
-    const mark = (ids: string[]): void =>
-      this.#bucket === null
-        ? (this.#registry ??= openRegistry(this.#parent)).setAbandoned(this.#options.run, ids)
-        : this.#bucket.reservations.abandon(ids)
+    const mark = (ids: string[]): void => this.#bucket === null
+      ? (this.#registry ??= openRegistry(this.#parent)).setAbandoned(this.#options.run, ids)
+      : this.#bucket.reservations.abandon(ids)
     this.#guarded('cannot mark the versions that a rewind has abandoned', () => this.#abandoned.update(mark))
   }
 
   /** False if the registry could not be written. */
   #updateMetrics(): boolean {
-    this.#guarded("cannot store the metrics of the run's artifact versions", () =>
-      this.#metrics.update((this.#registry ??= openRegistry(this.#parent))),
-    )
+    this.#guarded("cannot store the metrics of the run's artifact versions",
+      () => this.#metrics.update(this.#registry ??= openRegistry(this.#parent)))
     this.#bucket?.reservations.changed('scores')
     return this.#fault === ''
   }
@@ -322,44 +315,27 @@ export class Versions implements Part {
 
   /** What this run reads, and what waits for other ranks, stays in the store as long as the run lives. */
   #lease(until: number): void {
-    const {
-      state: { artifacts },
-      run,
-    } = this.#options
+    const { state: { artifacts }, run } = this.#options
     const waiting = artifacts.waiting()
     if (waiting.length + artifacts.used.size === 0) return
-    const registry = (this.#registry ??= openRegistry(this.#parent))
+    const registry = this.#registry ??= openRegistry(this.#parent)
     // Of a version its manifest stands for all of it.
-    const read = [...artifacts.used]
-      .filter((one) => !isUri(one))
+    const read = [...artifacts.used].filter((one) => !isUri(one))
       .flatMap((one) => registry.find(one)?.digest ?? [])
-    const parts = waiting
-      .flatMap(({ list, host }) => [list!, ...(this.#filesOf(0, list!, host) ?? [])])
+    const parts = waiting.flatMap(({ list, host }) => [list!, ...this.#filesOf(0, list!, host) ?? []])
       .flatMap(({ sha256 }) => sha256 ?? [])
     registry.lease(run, [...new Set([...read, ...parts])], until)
   }
 
   /** Null: its files are on other nodes, and more may come. */
   #commit(
-    due: DueVersion,
-    metrics: Record<string, number>,
-    isLast: boolean,
-  ): (CommittedVersion & { digest: string }) | null {
-    const {
-      run,
-      session: {
-        last: { project, key: experiment },
-      },
-      state,
-      uploader,
-    } = this.#options
+    due: DueVersion, metrics: Record<string, number>, isLast: boolean,
+  ): CommittedVersion & { digest: string } | null {
+    const { run, session: { last: { project, key: experiment } }, state, uploader } = this.#options
     const { key, sign, lists, name, type, step, call, repeat, aliases, metadata, at, calls } = due
     const last = this.#lastCallOf(due)
-    const found = due.parts.map(({ rank, part }) => ({
-      rank,
-      part,
-      files: this.#filesOf(rank, part.list!, part.host),
-    }))
+    const found = due.parts.map(({ rank, part }) =>
+      ({ rank, part, files: this.#filesOf(rank, part.list!, part.host) }))
     const away = found.filter(({ files }) => files === null).map(({ rank }) => rank)
     if (away.length === due.parts.length || (away.length > 0 && !isLast)) return null
     const { files: given, errors } = reconcile(found.map((one) => ({ ...one, files: one.files ?? [] })))
@@ -368,53 +344,24 @@ export class Versions implements Part {
     this.#registry ??= openRegistry(this.#parent)
     const isOwn = this.#isOfThisJob(last)
     const isNewest = isOwn && !wasCalledBefore(last, this.#newest.get(name) ?? last)
-    const first = state.artifacts.callsOf(key).reduce((a, b) => (wasCalledBefore(b, a) ? b : a), last)
+    const first = state.artifacts.callsOf(key).reduce((a, b) => wasCalledBefore(b, a) ? b : a, last)
     if (isNewest) this.#newest.set(name, first)
     const skew = uploader && isOwn ? last.member.clock.offset + uploader.store.now() - wallMs() : 0
-    const version = this.#registry.commit(
-      {
-        name,
-        type,
-        step,
-        run,
-        project,
-        key: experiment,
-        metrics,
-        metadata,
-        aliases,
-        missing,
-        used: [...state.artifacts.used],
-        at: at + Math.round(skew),
-        files: given,
-      },
-      calls.length > 0 ? { at, isNewest } : undefined,
-    )
+    const version = this.#registry.commit({
+      name, type, step, run, project, key: experiment, metrics, metadata, aliases,
+      missing, used: [...state.artifacts.used], at: at + Math.round(skew), files: given,
+    }, calls.length > 0 ? { at, isNewest } : undefined)
     // Nothing needs its lists any more, and with a lease they are known to who cleans the store.
-    this.#registry.lease(
-      run,
-      due.parts.map(({ part }) => part.list!.sha256),
-      this.#options.clock(),
-    )
+    this.#registry.lease(run, due.parts.map(({ part }) => part.list!.sha256), this.#options.clock())
     const { files, bytes, digest } = version
     return {
       // When what is away has come, it is made anew.
-      key,
-      sign: away.length === 0 ? sign : `${sign} without ${away.join()}`,
-      name,
-      version: version.version,
-      step,
-      at,
-      files,
-      bytes,
-      ...(lists && { lists }),
-      ...(repeat && { repeat }),
+      key, sign: away.length === 0 ? sign : `${sign} without ${away.join()}`,
+      name, version: version.version, step, at, files, bytes, ...lists && { lists }, ...repeat && { repeat },
       // One rank can repeat its call alone, to add an alias to a version that is complete.
       missing: repeat ? [...version.missing] : missing,
-      ...(call !== undefined && { call }),
-      digest,
-      ...(aliases.length > 0 && { aliases }),
-      ...(calls.length > 0 && { calls }),
-      ...(version.run !== run && { isReused: true }),
+      ...call !== undefined && { call }, digest, ...aliases.length > 0 && { aliases },
+      ...calls.length > 0 && { calls }, ...version.run !== run && { isReused: true },
     }
   }
 
@@ -423,13 +370,10 @@ export class Versions implements Part {
     if (errors.size === 0 || this.#options.state.artifacts.open().some(({ said }) => said.name === name)) {
       return false
     }
-    for (const {
-      rank,
-      part: { of, seq, host },
-    } of parts) {
+    for (const { rank, part: { of, seq, host } } of parts) {
       if (errors.has(rank)) this.#note('part', { of, seq, host, error: errors.get(rank)! })
     }
-    return (this.#hasRejected = true)
+    return this.#hasRejected = true
   }
 
   /** Null: not here. Nodes that share no directory have their own store. */
@@ -437,13 +381,8 @@ export class Versions implements Part {
     if (!isThere(this.#parent, list)) return null
     const files = JSON.parse(readFileSync(contentPath(this.#parent, list), 'utf8')) as PartFile[]
     // With a bucket, each node uploads its own files.
-    const isWhole =
-      host === hostName() ||
-      this.#options.uploader !== null ||
-      files.every(
-        ({ size, sha256, uri }) =>
-          uri !== undefined || isThere(this.#parent, { size: size!, sha256: sha256! }),
-      )
+    const isWhole = host === hostName() || this.#options.uploader !== null || files.every(
+      ({ size, sha256, uri }) => uri !== undefined || isThere(this.#parent, { size: size!, sha256: sha256! }))
     return isWhole ? files.map((file) => ({ ...file, rank })) : null
   }
 }
@@ -456,5 +395,5 @@ const attemptId = ({ key, sign, aliases, calls }: DueVersion): string =>
  * host; a bare path or a `file:` URI of another host could name different files here.
  */
 const mayBeReachable = ({ member, said: { path, snapshot, inventory, uri = '' } }: Piece): boolean =>
-  member.unpack().origin.node === hostName() ||
-  (path === undefined ? !uri.startsWith('file:') : (snapshot ?? inventory) !== undefined)
+  member.unpack().origin.node === hostName()
+  || (path === undefined ? !uri.startsWith('file:') : (snapshot ?? inventory) !== undefined)

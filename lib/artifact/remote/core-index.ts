@@ -10,12 +10,7 @@ import { INDEX_TYPE, type Descriptor } from '../oci/core-manifest.ts'
 import { digestIn, digestReference, isAbandoned, LATEST, UNNUMBERED } from '../core-names.ts'
 import { nameAnnotations } from '../oci/core-oci-name.ts'
 import {
-  collectionOf,
-  labelerOf,
-  lookupIn,
-  resolveReference,
-  scopeOf,
-  type Lookup,
+  collectionOf, labelerOf, lookupIn, resolveReference, scopeOf, type Lookup,
 } from '../core-projects.ts'
 import type { AuditLine } from '../types.ts'
 
@@ -95,12 +90,8 @@ export function entryOf(reservation: Reservation): Entry {
   return entry
 }
 
-export const emptyIndex = (): RemoteIndex => ({
-  entries: [],
-  removed: [],
-  sweep: { id: '', until: 0 },
-  foreign: [],
-})
+export const emptyIndex = (): RemoteIndex =>
+  ({ entries: [], removed: [], sweep: { id: '', until: 0 }, foreign: [] })
 
 export const hexOf = ({ digest }: Descriptor): string => digest.replace('sha256:', '')
 export const idOf = ({ name, version }: Pick<Entry, 'name' | 'version'>): string => `${name}:${version}`
@@ -112,17 +103,11 @@ export const idsOf = ({ entries, pending = [] }: RemoteIndex): Map<string, strin
 /** The number that a run has recorded for an input may belong to another version in the bucket. */
 export function inputOf(input: string, inputs: Entry['inputs'], ids: ReadonlyMap<string, string>): string {
   const digest = Object.hasOwn(inputs, input) ? inputs[input] : digestIn(input)
-  return digest === undefined ? input : (ids.get(digest) ?? digestReference(input.split(/[:@]/)[0]!, digest))
+  return digest === undefined ? input : ids.get(digest) ?? digestReference(input.split(/[:@]/)[0]!, digest)
 }
 
-export const auditLineOf = ({ name, version, at, who, digest, why }: Removal): AuditLine => ({
-  name,
-  version,
-  at,
-  who,
-  what: 'remove',
-  detail: `sha256:${digest}, by "${why}"`,
-})
+export const auditLineOf = ({ name, version, at, who, digest, why }: Removal): AuditLine =>
+  ({ name, version, at, who, what: 'remove', detail: `sha256:${digest}, by "${why}"` })
 
 export function indexText({ entries, removed, sweep, foreign, damaged, pending, uses }: RemoteIndex): string {
   const aliasesOf = ({ name, project, aliases }: Omit<Entry, 'manifest'>) =>
@@ -130,15 +115,11 @@ export function indexText({ entries, removed, sweep, foreign, damaged, pending, 
   const labelOf = labelerOf(entries.flatMap(aliasesOf))
   const own = entries.flatMap(({ manifest, ...entry }) => [
     { ...manifest, annotations: { ...nameAnnotations(idOf(entry)), [OF_VERSION]: JSON.stringify(entry) } },
-    ...aliasesOf(entry).map((alias) => ({
-      ...manifest,
-      annotations: { ...nameAnnotations(labelOf(alias)), [OF_VERSION]: '' },
-    })),
+    ...aliasesOf(entry).map((alias) =>
+      ({ ...manifest, annotations: { ...nameAnnotations(labelOf(alias)), [OF_VERSION]: '' } })),
   ])
   return JSON.stringify({
-    schemaVersion: 2,
-    mediaType: INDEX_TYPE,
-    manifests: [...own, ...foreign],
+    schemaVersion: 2, mediaType: INDEX_TYPE, manifests: [...own, ...foreign],
     annotations: { [OF_INDEX]: JSON.stringify({ format: FORMAT, removed, sweep, damaged, pending, uses }) },
   })
 }
@@ -149,30 +130,24 @@ export function parseIndex(text: string, uri: string): RemoteIndex {
     const read = JSON.parse(text) as { manifests: Descriptor[]; annotations: Record<string, string> }
     const own = JSON.parse(read.annotations[OF_INDEX]!) as RemoteIndex & { format: number }
     const entries = read.manifests.flatMap(({ annotations, ...manifest }) =>
-      annotations?.[OF_VERSION] ? [{ ...(JSON.parse(annotations[OF_VERSION]) as Entry), manifest }] : [],
-    )
+      annotations?.[OF_VERSION] ? [{ ...JSON.parse(annotations[OF_VERSION]) as Entry, manifest }] : [])
     const foreign = read.manifests.filter(({ annotations }) => annotations?.[OF_VERSION] === undefined)
     const { format, removed, sweep, damaged, pending, uses } = own
-    const optional = { ...(damaged && { damaged }), ...(pending && { pending }), ...(uses && { uses }) }
+    const optional = { ...damaged && { damaged }, ...pending && { pending }, ...uses && { uses } }
     if (format === FORMAT) return { entries, foreign, removed, sweep, ...optional }
   } catch {
     // Every other content has the same remedies.
   }
-  throw new RankzeroError(
-    'DAMAGED',
-    `${uri} is damaged, or was written by another tool or a newer rankzero`,
-    'choose another prefix, restore the file from a backup, or update rankzero',
-  )
+  throw new RankzeroError('DAMAGED', `${uri} is damaged, or was written by another tool or a newer rankzero`,
+    'choose another prefix, restore the file from a backup, or update rankzero')
 }
 
 /** Numbers from several stores are in the order of arrival, so the time decides what is the newest. */
 export const byAge = (a: Pick<Entry, 'at' | 'version'>, b: typeof a): number =>
   a.at - b.at || a.version - b.version
 
-export const lookupOf = ({ entries }: RemoteIndex): Lookup<Entry> =>
-  lookupIn(entries.toSorted(byAge), (entry, which) =>
-    which === LATEST ? !isAbandoned(entry) : entry.aliases.some(([alias]) => alias === which),
-  )
+export const lookupOf = ({ entries }: RemoteIndex): Lookup<Entry> => lookupIn(entries.toSorted(byAge),
+  (entry, which) => which === LATEST ? !isAbandoned(entry) : entry.aliases.some(([alias]) => alias === which))
 
 /** The `own` lookup of `resolveReference`. */
 export function lookupOfRun(index: RemoteIndex, run: string): Lookup<Entry> {
@@ -194,17 +169,12 @@ export function lookupOfRun(index: RemoteIndex, run: string): Lookup<Entry> {
 export function findEntry(index: RemoteIndex, reference: string, uri: string, project?: string): Entry {
   const lookup = lookupOf(index)
   const digest = digestIn(reference)
-  const found =
-    digest === undefined
-      ? resolveReference(reference, lookup, project)
-      : (index.entries.find(({ manifest }) => hexOf(manifest) === digest) ?? null)
+  const found = digest === undefined ? resolveReference(reference, lookup, project)
+    : index.entries.find(({ manifest }) => hexOf(manifest) === digest) ?? null
   if (found !== null) return found
   const { name, projects } = scopeOf(reference.replace(/@sha256:.*/, ''), lookup, project)
-  throw new RankzeroError(
-    'NO_SUCH_ARTIFACT',
-    `no artifact ${JSON.stringify(reference)} in ${uri}`,
-    `see rankzero artifacts list ${projects.length > 0 ? `${name} ` : ''}--remote ${uri}`,
-  )
+  throw new RankzeroError('NO_SUCH_ARTIFACT', `no artifact ${JSON.stringify(reference)} in ${uri}`,
+    `see rankzero artifacts list ${projects.length > 0 ? `${name} ` : ''}--remote ${uri}`)
 }
 
 const siblingsOf = (entries: readonly Entry[], target: Entry): Entry[] =>
@@ -221,9 +191,7 @@ export function moveAlias({ entries }: RemoteIndex, target: Entry, alias: string
 
 /** When the alias was last moved within the name and project of `target`, or 0. */
 export const movedAt = (entries: readonly Entry[], target: Entry, alias: string): number =>
-  siblingsOf(entries, target)
-    .flatMap(({ aliases }) => aliases)
-    .find(([other]) => other === alias)?.[1] ?? 0
+  siblingsOf(entries, target).flatMap(({ aliases }) => aliases).find(([other]) => other === alias)?.[1] ?? 0
 
 function addRuns(entry: Entry, { runs = [] }: Entry): void {
   if (runs.length > 0) entry.runs = [...new Set([...(entry.runs ?? []), ...runs])]
@@ -283,13 +251,8 @@ export function reserveNumber(index: RemoteIndex, offer: Reservation): number {
   if (known !== undefined) return known.version
   // More shards of it have arrived.
   const before = pending.find((one) => one.isIncomplete === true && idOf(one) === idOf(offer))
-  const version =
-    before?.version ??
-    1 +
-      [...index.entries, ...index.removed, ...pending].reduce(
-        (highest, one) => (one.name === offer.name ? Math.max(highest, one.version) : highest),
-        0,
-      )
+  const version = before?.version ?? 1 + [...index.entries, ...index.removed, ...pending]
+    .reduce((highest, one) => one.name === offer.name ? Math.max(highest, one.version) : highest, 0)
   index.pending = [...pending.filter((one) => one !== before), { ...offer, version }]
   return version
 }
@@ -300,16 +263,13 @@ export function restoreRemoved(index: RemoteIndex, offer: Reservation): void {
   const removal = index.removed.find((one) => one.digest === digest)
   if (removal === undefined || idsOf(index).has(digest)) return
   index.removed = index.removed.filter((one) => one.digest !== digest)
-  index.pending = [...(index.pending ?? []), { ...offer, version: removal.version }]
+  index.pending = [...index.pending ?? [], { ...offer, version: removal.version }]
 }
 
 /** Leaves out what gc has removed from the bucket, unless an alias has been moved to it since. */
 export function withoutRemoved({ entries, removed }: RemoteIndex, offered: readonly Entry[]): Entry[] {
   const gone = new Set(removed.map(({ digest }) => digest))
   for (const { manifest } of entries) gone.delete(hexOf(manifest))
-  return offered.filter(
-    (offer) =>
-      !gone.has(hexOf(offer.manifest)) ||
-      offer.aliases.some(([alias, at]) => at > movedAt(entries, offer, alias)),
-  )
+  return offered.filter((offer) => !gone.has(hexOf(offer.manifest))
+    || offer.aliases.some(([alias, at]) => at > movedAt(entries, offer, alias)))
 }

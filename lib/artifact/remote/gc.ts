@@ -12,12 +12,7 @@ import { wallMs } from '../../base/clock.ts'
 import type { Rule } from '../../config/core-rules.ts'
 import { S3_OBJECTS_AT_ONCE } from '../../s3/limits.ts'
 import {
-  ASSET_SEND_MS,
-  S3_INDEX_BYTES_MAX,
-  S3_LOCK_MS,
-  S3_SWEEP_MS,
-  S3_UNNEEDED_MAX,
-  S3_UPLOAD_KEEP_MS,
+  ASSET_SEND_MS, S3_INDEX_BYTES_MAX, S3_LOCK_MS, S3_SWEEP_MS, S3_UNNEEDED_MAX, S3_UPLOAD_KEEP_MS,
 } from '../limits.ts'
 import { mapParallel } from '../../s3/parallel.ts'
 import { judge, type Verdict } from '../retention/core-retention.ts'
@@ -46,20 +41,14 @@ export interface RemoteGcOptions {
   undelivered?: ReadonlyMap<string, string>
 }
 
-interface Unneeded {
-  digest: string
-  size: number
-  since: number
-}
+interface Unneeded { digest: string; size: number; since: number }
 
 /** @throws RankzeroError DAMAGED if a manifest that stays cannot be read; LOCK_HELD; STORAGE. */
 export const collectRemote = (store: RemoteStore, options: RemoteGcOptions): Promise<GcReport> =>
   new Collector(store, options).run()
 
-const totalOf = (blobs: readonly Unneeded[]): Contents => ({
-  contents: blobs.length,
-  bytes: blobs.reduce((sum, { size }) => sum + size, 0),
-})
+const totalOf = (blobs: readonly Unneeded[]): Contents =>
+  ({ contents: blobs.length, bytes: blobs.reduce((sum, { size }) => sum + size, 0) })
 
 class Collector {
   readonly #store: RemoteStore
@@ -102,9 +91,9 @@ class Collector {
     if (runs !== undefined) index.uses &&= Object.fromEntries(uses)
     const users = new Map(uses.flatMap(([run, { digests }]) => digests.map((one) => [one, run] as const)))
     const needs = ({ digest }: Version): string | null =>
-      users.has(digest) ? `in use by ${users.get(digest)}` : (undelivered?.get(digest) ?? null)
+      users.has(digest) ? `in use by ${users.get(digest)}` : undelivered?.get(digest) ?? null
     const stopped = await this.#stoppedUploads(index, now)
-    const versions = [...(await versionsOf(this.#store, index, index.entries, this.#configs)), ...stopped]
+    const versions = [...await versionsOf(this.#store, index, index.entries, this.#configs), ...stopped]
     const verdicts = judge(versions, { now, rules, project, needs, order: byAge })
     const going = new Set<string>()
     const published = new Map(index.entries.map((entry) => [hexOf(entry.manifest), entry]))
@@ -134,8 +123,7 @@ class Collector {
     const lost = new Set(pending.filter((one) => one.lost).map(idOf))
     const isStopped = (one: Version): boolean =>
       lost.has(idOf(one)) || (runs !== undefined && !runs.get(one.run) && now - one.at > ASSET_SEND_MS)
-    return (await versionsOf(this.#store, index, pending, this.#configs))
-      .filter(isStopped)
+    return (await versionsOf(this.#store, index, pending, this.#configs)).filter(isStopped)
       .map((one) => ({ ...one, state: 'incomplete', aliases: [] }))
   }
 
@@ -149,10 +137,7 @@ class Collector {
   async #releasedBy(verdicts: Verdict[]): Promise<Pick<GcReport, 'frees'> & { released: Set<string> }> {
     const [frees, released] = [new Map<string, number>(), new Set<string>()]
     const seen = new Set(this.#seenManifests)
-    for (const {
-      version: { name, digest },
-      keep,
-    } of verdicts) {
+    for (const { version: { name, digest }, keep } of verdicts) {
       let bytes = frees.get(name) ?? 0
       for (const [blob, size] of keep.length > 0 ? [] : await contentsOf(this.#store, [digest], seen)) {
         if (this.#needed.has(blob) || released.has(blob)) continue
@@ -172,7 +157,7 @@ class Collector {
     const unneeded: Unneeded[] = []
     for await (const [digest, size] of store.blobs()) {
       if (this.#needed.has(digest)) continue
-      unneeded.push({ digest, size, since: released.has(digest) ? now : (notes[digest] ?? now) })
+      unneeded.push({ digest, size, since: released.has(digest) ? now : notes[digest] ?? now })
     }
     return unneeded
   }
@@ -183,9 +168,7 @@ class Collector {
     const deleted = new Set<Unneeded>()
     const isLeft = (blob: Unneeded): boolean => !deleted.has(blob) && !this.#needed.has(blob.digest)
     const unlock = (): Promise<void> =>
-      store.update(({ sweep }) => {
-        if (sweep.id.startsWith(owner)) sweep.until = 0
-      })
+      store.update(({ sweep }) => { if (sweep.id.startsWith(owner)) sweep.until = 0 })
     for (let round = 1; due.some(isLeft); round++) {
       const deadline = await store.update(async (index) => {
         const { id, until } = index.sweep

@@ -6,14 +6,7 @@ import { parseManifest, typed, type Descriptor } from '../oci/core-manifest.ts'
 import { blobOf } from '../oci/manifests.ts'
 import type { Registry, Version } from '../registry.ts'
 import {
-  addEntries,
-  hexOf,
-  idOf,
-  reserveNumber,
-  restoreRemoved,
-  type Entry,
-  type RemoteIndex,
-  type Reservation,
+  addEntries, hexOf, idOf, reserveNumber, restoreRemoved, type Entry, type RemoteIndex, type Reservation,
 } from './core-index.ts'
 import { contentsOf } from './read.ts'
 import type { RemoteStore } from './store.ts'
@@ -34,23 +27,18 @@ export function offersOf(registry: Registry, versions: readonly Version[]): Entr
     runs: runs.get(idOf({ name, version })) ?? [],
     ...(more.metricsVerified && { metrics: more.metrics }),
     aliases: aliases.map((alias) => [alias, registry.movedAt(name, version, alias)]),
-    inputs: Object.fromEntries(
-      more.used.flatMap((input) => {
-        const found = isUri(input) || !/^[^:@]+:[1-9]\d*$/.test(input) ? null : registry.find(input)
-        return found === null ? [] : [[input, found.digest]]
-      }),
-    ),
+    inputs: Object.fromEntries(more.used.flatMap((input) => {
+      const found = isUri(input) || !/^[^:@]+:[1-9]\d*$/.test(input) ? null : registry.find(input)
+      return found === null ? [] : [[input, found.digest]]
+    })),
   }))
 }
 
 /** Of a version with several manifests, the first has the config. */
 function describe(parent: string, digest: string): Pick<Entry, 'manifest' | 'config'> {
   const blob = blobOf(parent, digest)
-  const { mediaType, config, manifests } = JSON.parse(blob.toString()) as {
-    mediaType: string
-    config?: Descriptor
-    manifests: Descriptor[]
-  }
+  const { mediaType, config, manifests } =
+    JSON.parse(blob.toString()) as { mediaType: string; config?: Descriptor; manifests: Descriptor[] }
   return {
     manifest: typed(mediaType, blob),
     config: config === undefined ? describe(parent, hexOf(manifests[0]!)).config : hexOf(config),
@@ -73,7 +61,7 @@ export function pushMetrics(store: RemoteStore, versions: readonly Version[]): P
 export function pushAbandoned(store: RemoteStore, run: string, ids: readonly string[]): Promise<RemoteIndex> {
   const wanted = new Set(ids)
   return store.update((index) => {
-    for (const entry of [...index.entries, ...(index.pending ?? [])]) {
+    for (const entry of [...index.entries, ...index.pending ?? []]) {
       if (wanted.has(idOf(entry)) && !entry.isShared) entry.tags[ABANDONED_TAG] = run
       else if (entry.tags[ABANDONED_TAG] === run) delete entry.tags[ABANDONED_TAG]
     }
@@ -83,8 +71,7 @@ export function pushAbandoned(store: RemoteStore, run: string, ids: readonly str
 
 /** Digests with sizes. Configs are among the files. */
 async function blobsOf(
-  parent: string,
-  offers: readonly Entry[],
+  parent: string, offers: readonly Entry[],
 ): Promise<Record<'files' | 'manifests', Map<string, number>>> {
   const [files, manifests] = [new Map<string, number>(), new Map<string, number>()]
   const queue = new Set(offers.map(({ manifest }) => hexOf(manifest)))
@@ -102,20 +89,15 @@ async function blobsOf(
 
 /** Uploads only the manifests. Resolves to the index, which then has a number for each version. */
 export async function reserveVersions(
-  uploader: Uploader,
-  offers: readonly Reservation[],
-  mayRestore = false,
+  uploader: Uploader, offers: readonly Reservation[], mayRestore = false,
 ): Promise<RemoteIndex> {
   const { files, manifests } = await blobsOf(uploader.parent, offers)
   for (const { config } of offers) manifests.set(config, files.get(config) ?? 0)
-  return uploader.publish(
-    () => uploader.send(manifests),
-    (index) => {
-      if (mayRestore) for (const offer of offers) restoreRemoved(index, offer)
-      for (const offer of offers) reserveNumber(index, offer)
-      return index
-    },
-  )
+  return uploader.publish(() => uploader.send(manifests), (index) => {
+    if (mayRestore) for (const offer of offers) restoreRemoved(index, offer)
+    for (const offer of offers) reserveNumber(index, offer)
+    return index
+  })
 }
 
 /**
@@ -127,10 +109,7 @@ export async function reserveVersions(
  * @returns False while other machines may still complete it.
  */
 export async function completeVersion(
-  uploader: Uploader,
-  digest: string,
-  own?: Entry,
-  isSync = false,
+  uploader: Uploader, digest: string, own?: Entry, isSync = false,
 ): Promise<boolean | 'lost'> {
   const { store, parent } = uploader
   const { index } = await store.read()
@@ -138,23 +117,20 @@ export async function completeVersion(
   const offer = own ?? index.pending?.find(isIt)
   const isKnown = index.entries.some(isIt) || index.removed.some((one) => one.digest === digest)
   if (offer === undefined) return isKnown
-  const local = own && (await blobsOf(parent, [own]))
+  const local = own && await blobsOf(parent, [own])
   const blobs = local ? new Map([...local.files, ...local.manifests]) : await contentsOf(store, [digest])
   const absent = new Set<string>()
-  return uploader.publish(
-    async () => {
-      absent.clear()
-      await uploader.send(blobs, absent)
-      // Another machine may have sent them meanwhile, and missed ours.
-      if (uploader.sent.contents > 0) await uploader.send(takeOut(absent, blobs), absent)
-    },
-    (now) => {
-      const known = asKnown(now, offer)
-      if (known.lost && (absent.size > 0 || (known.lost === 'abandoned' && !isSync))) return 'lost'
-      if (absent.size === 0) addEntries(now, [known])
-      return absent.size === 0 || isKnown
-    },
-  )
+  return uploader.publish(async () => {
+    absent.clear()
+    await uploader.send(blobs, absent)
+    // Another machine may have sent them meanwhile, and missed ours.
+    if (uploader.sent.contents > 0) await uploader.send(takeOut(absent, blobs), absent)
+  }, (now) => {
+    const known = asKnown(now, offer)
+    if (known.lost && (absent.size > 0 || (known.lost === 'abandoned' && !isSync))) return 'lost'
+    if (absent.size === 0) addEntries(now, [known])
+    return absent.size === 0 || isKnown
+  })
 }
 
 /**
@@ -163,13 +139,10 @@ export async function completeVersion(
  */
 export async function completeVersions(uploader: Uploader, offers: readonly Entry[]): Promise<string[]> {
   const { files, manifests } = await blobsOf(uploader.parent, offers)
-  return uploader.publish(
-    () => uploader.send(new Map([...files, ...manifests])),
-    (now) => {
-      const known = offers.map((offer) => asKnown(now, offer)).filter(({ lost }) => !lost)
-      return addEntries(now, known).map(({ manifest }) => hexOf(manifest))
-    },
-  )
+  return uploader.publish(() => uploader.send(new Map([...files, ...manifests])), (now) => {
+    const known = offers.map((offer) => asKnown(now, offer)).filter(({ lost }) => !lost)
+    return addEntries(now, known).map(({ manifest }) => hexOf(manifest))
+  })
 }
 
 /** Tags and scores may have changed during the upload, and the local aliases may have moved on. */
@@ -185,11 +158,8 @@ const takeOut = (some: Set<string>, blobs: ReadonlyMap<string, number>): Map<str
 /** Resolves to the entries with the numbers that they have in the bucket. */
 export async function pushVersions(uploader: Uploader, offers: readonly Entry[]): Promise<Entry[]> {
   const { files, manifests } = await blobsOf(uploader.parent, offers)
-  return uploader.publish(
-    async () => {
-      await uploader.send(files)
-      await uploader.send(manifests)
-    },
-    (index) => addEntries(index, offers),
-  )
+  return uploader.publish(async () => {
+    await uploader.send(files)
+    await uploader.send(manifests)
+  }, (index) => addEntries(index, offers))
 }

@@ -13,13 +13,7 @@ import { ASSETS_SHOWN_MAX, COUNTS_SHOWN_MAX } from '../limits.ts'
 import { isUnmatched } from '../../record/call-mark.ts'
 import type { Confusion } from '../../record/confusion.ts'
 import {
-  countsOf,
-  identityOf,
-  isOfStep,
-  Kind,
-  UNLOGGED_MAX,
-  type Asset,
-  type CountsOf,
+  countsOf, identityOf, isOfStep, Kind, UNLOGGED_MAX, type Asset, type CountsOf,
 } from '../../record/index.ts'
 import type { AssetStatus, ParamStatus } from '../../record/run-status.ts'
 import { isOlder, type Member, type Rank } from '../model.ts'
@@ -30,25 +24,19 @@ import type { Timeline } from '../rewinds/timeline.ts'
 import { comparePrecedence } from '../membership/roles.ts'
 import { selectNamed, type Source } from '../rows/surviving.ts'
 
+
 /** Null: a body that no logger of ours writes. */
 export function assetOf(body: Record<string, unknown>): Asset | null {
   const { name, type, step = null, metadata, size = null, sha256 = null, uri } = body
-  const isContent =
-    typeof sha256 === 'string' &&
-    /^[0-9a-f]{64}$/.test(sha256) &&
-    typeof size === 'number' &&
-    Number.isSafeInteger(size) &&
-    size >= 0
+  const isContent = typeof sha256 === 'string' && /^[0-9a-f]{64}$/.test(sha256)
+    && typeof size === 'number' && Number.isSafeInteger(size) && size >= 0
   if (typeof name !== 'string' || typeof type !== 'string') return null
   if (!isContent && typeof uri !== 'string') return null
   return {
-    name,
-    type,
-    step: typeof step === 'number' ? step : null,
-    ...(typeof metadata === 'object' && metadata !== null ? { metadata: metadata as Asset['metadata'] } : {}),
-    size: typeof size === 'number' ? size : null,
-    sha256: typeof sha256 === 'string' ? sha256 : null,
-    ...(typeof uri === 'string' ? { uri } : {}),
+    name, type, step: typeof step === 'number' ? step : null,
+    ...typeof metadata === 'object' && metadata !== null ? { metadata: metadata as Asset['metadata'] } : {},
+    size: typeof size === 'number' ? size : null, sha256: typeof sha256 === 'string' ? sha256 : null,
+    ...typeof uri === 'string' ? { uri } : {},
   }
 }
 
@@ -134,15 +122,9 @@ export class RunMetadata {
   view(timeline: Timeline): BesideView {
     const { name, group, notes } = this
     return {
-      name: name.text,
-      group: group.text,
-      notes: notes.text,
-      tags: [...this.tags],
-      others: this.others.view(),
-      summary: this.summary.view(),
-      assets: { count: this.assetCount, newest: this.shown(timeline) },
-      counts: [...this.counts.values()],
-      unlogged: [...this.unlogged],
+      name: name.text, group: group.text, notes: notes.text, tags: [...this.tags], others: this.others.view(),
+      summary: this.summary.view(), assets: { count: this.assetCount, newest: this.shown(timeline) },
+      counts: [...this.counts.values()], unlogged: [...this.unlogged],
     }
   }
 
@@ -168,9 +150,8 @@ export class RunMetadata {
   /** Images and other assets of a step follow the rules for rows. */
   private shown(timeline: Timeline): AssetStatus[] {
     const all = [...this.newest.values()]
-    const doubtful = all.filter(
-      ({ asset, member: { launch } }) => isOfStep(asset) && launch !== null && timeline.hasChoices(launch),
-    )
+    const doubtful = all.filter(({ asset, member: { launch } }) =>
+      isOfStep(asset) && launch !== null && timeline.hasChoices(launch))
     const hidden = new Set(doubtful)
     const rows = Map.groupBy(doubtful, ({ asset: { type, name, step } }) => `${type} ${step} ${name}`)
     for (const same of rows.values()) {
