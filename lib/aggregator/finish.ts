@@ -22,11 +22,11 @@ export async function finishRun(run: ServedRun): Promise<number> {
     const written = reporter.write()
     if (run.naming.mayDeliver && written !== null) {
       await reporter.events.end(written, status)
-      await outboxes.finish(status, options.endMs)
+      await outboxes.finish(status, options.endMs, () => parts.uploads.keepsWaiting(status))
     }
     await parts.beforeEnd()
     await session.end(status, endedAt)
-    await parts.afterEnd(deadline - monotonicMs())
+    await parts.afterEnd(Math.max(deadline, parts.uploads.waitedAt + options.endMs) - monotonicMs())
     lifetime.log(`ended: ${session.last.status}`)
     return 0
   } catch (error) {

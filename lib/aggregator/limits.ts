@@ -82,6 +82,10 @@ export const STACKS_WAIT_MS = 6000
 export const DISPLACED_MS = 1000
 /** In a bucket, building and uploading the tables each get this time (ms), even after the timeout. */
 export const TABLES_MS = 5000
+/** At exit, uploads to trackers stop after this time (ms) without progress, as a single request does. */
+export const TRACKER_STALL_MS = 25_000
+/** After their last file, trackers get this time (ms) for the final status. */
+export const FINAL_STATUS_MS = 5000
 /** At exit, a failed upload is tried again within this time (ms). */
 export const UPLOAD_RETRY_MS = 2000
 /** While files are uploaded, their local copies are trimmed this often (ms). */

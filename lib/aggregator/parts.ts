@@ -26,6 +26,7 @@ import { RowChecks, rowWarningNotices } from './status/row-checks.ts'
 import { Stops } from './stops.ts'
 import { rateNotices, rateWriter } from './storage/rates.ts'
 import { Storage } from './storage/storage.ts'
+import { TrackerUploads } from './storage/tracker-uploads.ts'
 import { Versions } from './artifacts/versions.ts'
 
 export class Parts {
@@ -38,6 +39,7 @@ export class Parts {
   readonly versions: Versions
   readonly answers: Answers
   readonly stops: Stops
+  readonly uploads: TrackerUploads
   /** IDs of the findings and notices that a trainer has to print at exit. */
   findingsAtExit: string[] = []
   readonly #context: PartsContext
@@ -56,6 +58,11 @@ export class Parts {
     this.versions = new Versions({ ...context, endMs, isSync: options.closing, uploaded })
     this.answers = new Answers(context, this.versions)
     this.stops = new Stops(context, hasJob)
+    const mayExtend = options.hasExitTimeout !== true
+    this.uploads = new TrackerUploads(
+      context,
+      mayExtend ? reportOf(options, context.meeting, 'trackers') : null,
+    )
     this.rewinder = rewinder(context, history)
     // The job that holds the run derives them from a guest's entries.
     if (!isGuestDir(dir)) this.rates = rateWriter(context)
@@ -93,6 +100,7 @@ export class Parts {
       this.versions,
       this.answers,
       this.stops,
+      this.uploads,
       context.files,
       index,
       uploader

@@ -1,5 +1,6 @@
 /** Builds what works on an open run, and connects it to the ledger's events. */
 import { Outboxes } from '../delivery/index.ts'
+import { storageOf } from '../delivery/uploads.ts'
 import { fullDiskIn } from '../ledger/full-disk.ts'
 import { EndWatch } from './end-watch.ts'
 import { Intake } from './intake.ts'
@@ -27,7 +28,7 @@ export interface ServedRun extends OpenRun {
 export function withServices(open: OpenRun): ServedRun {
   const { options, election, lifetime, state, session, clock, ledger, committer, startedAt } = open
   const [{ run, dir, meeting, apart, uploader }, { term }] = [election, open.fence]
-  const uploaded = (): number => outboxes.uploaded
+  const uploaded = (): number => storageOf(outboxes)?.bytes ?? 0
   const files = new NodeFiles(
     { dir, state, ledger, uploaded, log: lifetime.log },
     reportOf(options, meeting, 'nodes'),

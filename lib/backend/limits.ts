@@ -32,3 +32,5 @@ export const OUTBOX_RETRY_MS_MAX = 60_000
 export const OUTBOX_AGAIN_MS = 3000
 /** A server that asks for a longer pause (ms) is asked again after this: its clock or ours may be wrong. */
 export const OUTBOX_RETRY_AFTER_MS_MAX = 3_600_000
+/** An upload that takes less than this (ms) is never interrupted for a newer version. */
+export const OVERTAKE_AFTER_MS = 1000

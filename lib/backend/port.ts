@@ -70,6 +70,8 @@ export interface Backend {
   hurry?(isPatient: boolean): void
   /** A client process is starting, so a lack of progress says nothing about the server. */
   isStarting?(): boolean
+  /** It holds the run itself. Its files are uploaded after the run's end, which must reach it first. */
+  readonly isStorage?: true
   /** It is not to be called while the run lasts: all is left to the archive, and to `sync`. */
   readonly offline?: boolean
   readonly archive?: Archive
@@ -361,7 +363,7 @@ export interface Writer<Item> {
   readonly can: Capabilities
   /** Absent: as much as there is. If more comes, some rows are left out (delivery/core-downsample.ts). */
   pace?(): Pace
-  /** Bytes that have gone out, while a send takes long; items that it has put aside until the end. */
+  /** Bytes that have gone out, without those sent again; items that it has put aside until the end. */
   progress?(): { bytes: number; aside: number }
   /** Absent: `done` from `write` means that the tracker has it. Null: not known yet. */
   receipt?(): Receipt | null

@@ -3,11 +3,14 @@ import { setImmediate } from 'node:timers/promises'
 import { digestReference } from '../artifact/core-names.ts'
 import { isThere, storeOf } from '../artifact/index.ts'
 import type { ArtifactFile, Registry, Version } from '../artifact/registry.ts'
+import { monotonicMs } from '../base/clock.ts'
 import { isUnavailable, messageOf, RankzeroError } from '../base/errors.ts'
 import { ASSET_BATCH_BYTES, ASSET_SEND_MS } from '../artifact/limits.ts'
 import { whenFetched } from '../ledger/fetcher.ts'
 import { sourceOf } from '../ledger/source.ts'
-import { ARTIFACT_STATS_AT_ONCE } from './limits.ts'
+import type { CompleteVersion } from '../record/artifact.ts'
+import { ARTIFACT_STATS_AT_ONCE, OVERTAKE_AFTER_MS } from './limits.ts'
+import { NewestFirst } from './newest-first.ts'
 import type { Encoded, Outcome, StreamVersion, Writer } from './port.ts'
 
 /** A version whose contents are all in the store. */
@@ -15,12 +18,16 @@ export interface StoredVersion {
   /** With its present aliases and tags. */
   version: Version
   files: readonly ArtifactFile[]
+  /** It comes before older versions, and again in its turn. What depends on their order must wait for that. */
+  isEarly?: true
 }
 
 /** How a backend takes one version. */
 export interface VersionSink {
-  /** Bytes so far. An upload is not given up while this number grows. */
+  /** Bytes so far, without what was sent again. An upload is not given up while this number grows. */
   readonly sentBytes: number
+  /** No version may come early, because the tracker might take the last one for the latest. */
+  readonly keepsOrder?: true
   open(): Promise<Outcome>
   /** Is called again for the same version after a failure or a kill, and by other runs that log it. */
   send(stored: StoredVersion, signal: AbortSignal): Promise<Outcome>
@@ -34,6 +41,11 @@ export class VersionWriter implements Writer<StreamVersion> {
   private readonly parent: string
   /** The version that was told to wait: its many files are not looked for again at each turn. */
   private waiting: StoredVersion | null = null
+  private endingAt: number | undefined
+  private readonly order = new NewestFirst(async ({ name, version, digest }, signal) => {
+    const outcome = await this.send(`${name}:${version}`, digest, signal, { isEarly: true })
+    return outcome.is === 'done' || outcome
+  })
 
   /** `parent`: the directory above that of the run, which has the store. */
   constructor(sink: VersionSink, parent: string) {
@@ -53,10 +65,24 @@ export class VersionWriter implements Writer<StreamVersion> {
   end = async (_: unknown, signal: AbortSignal): Promise<Outcome> =>
     await this.sink.finish?.(signal) ?? { is: 'done' }
 
-  async write(data: Uint8Array, signal: AbortSignal): Promise<Outcome> {
+  /** Nobody resumes from a tracker while the job runs, so the order changes only if its end has to wait. */
+  prioritize(backlog: readonly CompleteVersion[], isEnding: boolean): CompleteVersion[] {
+    if (!isEnding || this.sink.keepsOrder) return [...backlog]
+    this.endingAt ??= monotonicMs()
+    const isSlow = monotonicMs() - this.endingAt >= OVERTAKE_AFTER_MS
+    return isSlow ? this.order.prioritize(backlog, true) : [...backlog]
+  }
+
+  write(data: Uint8Array, signal: AbortSignal): Promise<Outcome> {
     const [reference = '', digest = ''] = Buffer.from(data).toString().split('@')
+    return this.order.write((own) => this.send(reference, digest, own), signal)
+  }
+
+  private async send(
+    reference: string, digest: string, signal: AbortSignal, more: Pick<StoredVersion, 'isEarly'> = {},
+  ): Promise<Outcome> {
     const found = await this.find(reference, digest)
-    const outcome = 'is' in found ? found : await this.sink.send(found, signal)
+    const outcome = 'is' in found ? found : await this.sink.send({ ...found, ...more }, signal)
     this.waiting = outcome.is === 'wait' && !('is' in found) ? found : null
     if (outcome.is !== 'refused') return outcome
     return { is: 'refused', message: `version ${reference} was not delivered: ${outcome.message}` }

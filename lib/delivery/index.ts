@@ -32,7 +32,7 @@ import { FrontierWatch } from './frontier.ts'
 import { leftoversOf, sentTo } from './leftovers.ts'
 import { BackendProblems, type Phase } from './problems.ts'
 import { readEvents } from './run-events.ts'
-import type { CompleteVersion } from '../record/artifact.ts'
+import { Uploads } from './uploads.ts'
 
 export interface OutboxesOptions extends BackendSenderOptions {
   ledger: Ledger
@@ -42,7 +42,7 @@ export interface OutboxesOptions extends BackendSenderOptions {
   noticed?: () => void
   /** The content of this asset is still to come from another node. */
   isOnItsWay: (asset: StreamAsset) => boolean
-  /** Other nodes are uploading to the run's bucket, or versions wait for their numbers. */
+  /** Other nodes are uploading to the run's storage, or versions wait for their numbers. */
   expectsFiles: () => boolean
   /** Takes the place of the run's row stream. */
   readRows?: typeof readRowsFor
@@ -53,6 +53,8 @@ type SideFigures<Item> = ((item: Item) => Figures) | undefined
 type SideReader<Item> = (ledger: Ledger, from: number) => Generator<Item | 'busy' | 'idle', never>
 
 export class Outboxes {
+  /** One for each backend that takes files. */
+  readonly uploads: Uploads[]
   /** Those of texts and samples before those of rows, since the backend's end comes with the rows'. */
   private readonly senders: BackendSender<unknown>[] = []
   private readonly frontiers = new Map<string, FrontierWatch>()
@@ -69,6 +71,8 @@ export class Outboxes {
     this.options = options
     this.backends = backends.filter(({ rows, entries, events, assets, versions }) =>
       (rows ?? entries ?? events ?? assets ?? versions) !== undefined)
+    this.uploads = this.backends.filter(({ assets, versions }) => (assets ?? versions) !== undefined)
+      .map((backend) => new Uploads(backend, options.state, () => this.sendersOf(backend)))
     for (const backend of this.backends) {
       const { name, rows, entries, events, texts, systems, assets } = backend
       backend.useExtras?.(() => this.options.state.comet)
@@ -82,7 +86,7 @@ export class Outboxes {
         this.senders.push(sideSender(name, 'systems', systems, readSystems, options, { figures }))
       }
       // A resumed run would download old entries only to find no assets in them.
-      if (assets !== undefined && name !== 'bucket') {
+      if (assets !== undefined && backend.isStorage !== true) {
         const isAwaited = options.isOnItsWay
         this.senders.push(sideSender(name, 'assets', assets, readAssets, options, { isAwaited }))
       }
@@ -101,6 +105,10 @@ export class Outboxes {
     const demand = (): number =>
       this.senders.reduce((sum, { backend, outbox }) => sum + (backend === name ? outbox.demand : 0), 0)
     return { ...this.options, demand, ...domain === undefined && { held: () => null } }
+  }
+
+  private sendersOf({ name }: Backend): BackendSender<unknown>[] {
+    return this.senders.filter(({ backend }) => backend === name)
   }
 
   /** Lines for the job's stderr, oldest first. */
@@ -210,11 +218,13 @@ export class Outboxes {
   /**
    * No more rows come. Until everything is delivered and each backend knows the status, as long as `maxMs`
    * allows and anything moves, or pauses as it was told to; what is left then is pending, and nothing is sent
-   * any more.
+   * any more. `keepsWaiting` is asked often, and overrides those limits.
    */
-  async finish(status: string, maxMs: number): Promise<void> {
+  async finish(status: string, maxMs: number, keepsWaiting = (): boolean => false): Promise<void> {
     this.phase = 'ending'
-    await this.deliverLast(status, maxMs)
+    // `sync` has the time to keep the order.
+    for (const one of this.uploads) one.isEnding = !this.options.closing || one.backend.isStorage === true
+    await this.deliverLast(status, maxMs, keepsWaiting)
     this.phase = 'over'
     this.lookForProblems()
     for (const backend of this.backends) {
@@ -223,48 +233,33 @@ export class Outboxes {
       const isWritten = own.every((sender) => this.isSettled(sender))
       if (isWritten && !this.isDone(backend)) backend.passed?.({ step: Infinity, ahead: [] })
     }
-    for (const sender of this.senders) if (!this.isStorage(sender)) sender.close()
+    for (const sender of this.senders) if (!this.outlastsEnd(sender)) sender.close()
     // What is left begins where the notes of the last calls end.
     await this.options.barrier()
+    if (this.backends.some((backend) => !this.isDone(backend) && backend.leave)) this.options.writeStatus()
     for (const backend of this.backends) await this.leave(backend, status)
   }
 
-  /** The files of a run in a bucket go on after `finish`, except under `sync`, which has no timeout. */
+  /** The files of a run's storage go on after `finish`, except under `sync`, which has no timeout. */
+  private outlastsEnd(sender: BackendSender<unknown>): boolean {
+    return this.isStorage(sender) && !this.options.closing
+  }
+
   private isStorage({ backend }: BackendSender<unknown>): boolean {
-    return backend === 'bucket' && !this.options.closing
-  }
-
-  /** Bytes of files that have gone to the run's bucket. */
-  get uploaded(): number {
-    const { assets, versions } = this.backends.find(({ name }) => name === 'bucket') ?? {}
-    return (assets?.progress?.().bytes ?? 0) + (versions?.progress?.().bytes ?? 0)
-  }
-
-  /** The versions that the run's bucket still lacks. Asking also lets the newest overtake the others. */
-  uploadBacklog(isStopping = false): CompleteVersion[] {
-    const { state } = this.options
-    const writer = this.backends.find(({ name }) => name === 'bucket')?.versions
-    if (writer?.prioritize === undefined || state.artifacts.complete.length === 0) return []
-    const { settled } = state.standing(sideStreamOf('bucket', 'versions'))
-    return writer.prioritize(state.artifacts.complete.slice(settled), isStopping || this.phase !== 'live')
+    return this.backends.some(({ name, isStorage }) => isStorage && name === backend)
   }
 
   /** One round of those uploads. Whether they are done, or need somebody to act. */
   upload(status: string): boolean {
     this.lookForRareStreams()
-    const own = this.senders.filter((sender) => this.isStorage(sender))
+    const own = this.senders.filter((sender) => this.outlastsEnd(sender))
     for (const sender of own) this.finishOne(sender, status)
     return !this.options.expectsFiles() && own.every((sender) => this.isSettled(sender))
   }
 
-  /** Without it, the growing pauses between attempts could outlast both an outage and the exit. */
-  retryUploads(): void {
-    for (const sender of this.senders) if (this.isStorage(sender)) sender.outbox.restartRetries(monotonicMs())
-  }
-
   /** Only runs that have counts, points, assets or versions pay for a sender of them. */
   private lookForRareStreams(): void {
-    this.uploadBacklog()
+    for (const one of this.uploads) one.backlog()
     const { state } = this.options
     const { runMetadata: { hasCounts, assetCount }, artifacts: { complete }, rowlessPoints } = state
     for (const backend of this.backends) {
@@ -286,7 +281,7 @@ export class Outboxes {
     this.senders.unshift(sideSender(backend.name, what, writer, read, this.optionsOf(backend), { figures }))
   }
 
-  private async deliverLast(status: string, maxMs: number): Promise<void> {
+  private async deliverLast(status: string, maxMs: number, keepsWaiting: () => boolean): Promise<void> {
     this.lookForRareStreams()
     const begun = monotonicMs()
     for (const backend of this.backends) backend.hurry?.(this.options.closing)
@@ -294,7 +289,7 @@ export class Outboxes {
     for (let last = begun; ; await sleep(END_POLL_MS)) {
       for (const sender of this.senders) this.finishOne(sender, status)
       const now = monotonicMs()
-      const awaited = this.senders.filter((one) => now - begun < SMALL_FILES_MS || !this.isStorage(one))
+      const awaited = this.senders.filter((one) => now - begun < SMALL_FILES_MS || !this.outlastsEnd(one))
       if (awaited.every((sender) => this.isSettled(sender))) return
       const next = this.senders.map((sender) => sender.mark).join()
       const isPaused = this.senders.some(({ outbox }) => outbox.isPaused(now))
@@ -304,6 +299,7 @@ export class Outboxes {
       if (next !== mark || isPaused) [moved, hung] = [now, 0]
       mark = next
       last = now
+      if (keepsWaiting()) continue
       if (now - begun >= maxMs || now - moved - Math.min(hung, OUTBOX_HANG_MS) >= OUTBOX_STALL_MS) return
     }
   }
@@ -350,7 +346,7 @@ export class Outboxes {
   private finishOne(sender: BackendSender<unknown>, status: string): void {
     const { backend, isOfRows } = sender
     const beside = this.senders.filter((other) => other.backend === backend && !other.isOfRows)
-    const isEarly = backend === 'bucket' && this.options.expectsFiles()
+    const isEarly = this.isStorage(sender) && this.options.expectsFiles()
     if (isEarly || (isOfRows && beside.some(({ outbox }) => !outbox.done))) sender.tick()
     else sender.finish(status)
   }

@@ -1,32 +1,58 @@
-/** Counts the bytes of uploads, so that a slow upload is not taken for a stalled one. */
+/** Measures the progress of uploads, so that a slow one is not taken for a stalled one, nor the reverse. */
 import { monotonicMs } from '../base/clock.ts'
-import { HTTP_RATE_MIN, HTTP_UNSENT_BYTES_MAX } from './limits.ts'
 
+type Parts = AsyncIterable<Uint8Array>
+
+/** One attempt to upload a file. */
+export interface Attempt {
+  /** Wraps the file's content, from its start. */
+  count: (parts: Parts) => Parts
+  /** @param isStored If not, the next attempt makes progress only beyond this one. */
+  end: (isStored: boolean) => void
+}
+
+/**
+ * An attempt's position is its bytes, plus one for each second that it has awaited the response to all of them.
+ * That wait is limited by the request's own timeout.
+ */
 export class SentBytes {
-  #written = 0
-  #buffered = { bytes: 0, at: 0 }
+  #total = 0
+  /** The furthest position of each file that has not been stored. */
+  readonly #furthest = new Map<string, number>()
+  readonly #open = new Set<() => void>()
 
-  /** Assumes the slowest supported link, so it keeps rising while the kernel's buffers drain. */
+  /** Without what was sent again. */
   get total(): number {
-    return Math.floor(this.#written - this.#bufferedNow())
+    for (const advance of this.#open) advance()
+    return this.#total
   }
 
-  async *count(parts: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    for await (const part of parts) {
-      yield part
-      this.#written += part.length
-      const bytes = Math.min(HTTP_UNSENT_BYTES_MAX, this.#bufferedNow() + part.length)
-      this.#buffered = { bytes, at: monotonicMs() }
+  /** @param file The same for each attempt. */
+  begin(file: string, size: number): Attempt {
+    let bytes = 0
+    let movedAt = monotonicMs()
+    const advance = (): void => {
+      const position = bytes + (bytes < size ? 0 : Math.floor((monotonicMs() - movedAt) / 1000))
+      const furthest = this.#furthest.get(file) ?? 0
+      if (position <= furthest) return
+      this.#total += position - furthest
+      this.#furthest.set(file, position)
     }
-  }
-
-  /** The request is over, so nothing of it is buffered any more. */
-  settle(): void {
-    this.#buffered.bytes = 0
-  }
-
-  #bufferedNow(): number {
-    const { bytes, at } = this.#buffered
-    return Math.max(0, bytes - (monotonicMs() - at) * HTTP_RATE_MIN)
+    this.#open.add(advance)
+    return {
+      async *count(parts) {
+        bytes = 0
+        for await (const part of parts) {
+          bytes += part.length
+          movedAt = monotonicMs()
+          yield part
+        }
+      },
+      end: (isStored) => {
+        advance()
+        this.#open.delete(advance)
+        if (isStored) this.#furthest.delete(file)
+      },
+    }
   }
 }

@@ -2,7 +2,7 @@
  * Tells the exiting processes of a job that files are still being uploaded, so that their container stays up.
  * The agent and the aggregator each keep a file in shared memory. `_logger/uploads.py` reads them too.
  */
-import { existsSync, mkdirSync, readdirSync, rmdirSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, rmdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { wallMs } from '../base/clock.ts'
 import { readOwn } from '../base/files.ts'
@@ -21,6 +21,7 @@ export interface Upload {
 /** For the last commit after a stall (ms). */
 const SPARE_MS = 4000
 const WRITE_MS = 500
+const INTERRUPTED = '.interrupted'
 
 /** A rank that has failed must not delay its restart. One that SIGTERM has ended may have just saved. */
 export const waitsForUploads = (exit: number | null | undefined): boolean => exit === 0 || exit === 128 + 15
@@ -71,11 +72,16 @@ export class UploadReport {
     }
   }
 
+  /** Whether an exiting process has got a signal since. */
+  get isInterrupted(): boolean {
+    return this.#writtenAt !== 0 && existsSync(this.#path + INTERRUPTED)
+  }
+
   clear(): void {
     if (this.#writtenAt === 0) return
     this.#writtenAt = 0
     try {
-      rmSync(this.#path, { force: true })
+      for (const path of [this.#path, this.#path + INTERRUPTED]) rmSync(path, { force: true })
       rmdirSync(this.#folder)
     } catch {
       // Another process is still uploading.
@@ -83,11 +89,22 @@ export class UploadReport {
   }
 }
 
+/** Tells the processes that report uploads that the job has got a signal. */
+export function interruptUploads(folder: string): void {
+  try {
+    for (const name of reportsIn(folder)) writeFileSync(join(folder, name + INTERRUPTED), '')
+  } catch {
+    // One has just ended.
+  }
+}
+
+const reportsIn = (folder: string): string[] =>
+  existsSync(folder) ? readdirSync(folder).filter((name) => name.endsWith('.json')) : []
+
 /** Without those of processes that were killed. */
 export function readUploads(folder: string): Upload[] {
   try {
-    const names = existsSync(folder) ? readdirSync(folder).filter((name) => name.endsWith('.json')) : []
-    const all = names.map(
+    const all = reportsIn(folder).map(
       (name) => JSON.parse(readOwn(join(folder, name), JSON_FILE_BYTES_MAX).toString()) as Upload,
     )
     return all.filter(({ at }) => wallMs() - at < UPLOAD_STALL_MS + SPARE_MS)

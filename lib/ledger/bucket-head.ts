@@ -99,9 +99,6 @@ export const lastOf = ({ header, entries }: Unpacked<Header>): number => header.
 /** Of a run directory: what has been downloaded, and what the last commit of this directory was. */
 export const cachePath = (dir: string, ...names: string[]): string => join(dir, '.bucket', ...names)
 
-/** A job creates it to make the aggregator of the last one stop uploading files. */
-export const yieldPath = (dir: string): string => cachePath(dir, 'yield')
-
 /** Null if the file is missing or damaged. */
 export function readPacked<Kind extends Header>(path: string): Unpacked<Kind> | null {
   try {

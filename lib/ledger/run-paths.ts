@@ -10,3 +10,6 @@ export const logPath = (dir: string, role: string): string => join(dir, 'log', `
 /** The output of a role's `--nproc` workers. Jobs with different roles write at the same time. */
 export const consolePath = (dir: string, role = DEFAULT_ROLE): string =>
   role === DEFAULT_ROLE ? join(dir, 'console') : join(dir, 'console', `role-${role}`)
+
+/** A job creates it to make the aggregator of the last one stop uploading files. */
+export const yieldPath = (dir: string): string => join(dir, '.yield')

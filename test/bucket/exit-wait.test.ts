@@ -1,6 +1,6 @@
 /** How long the exit waits for uploads, on the head node and on another one, with a fake clock. */
 import { mkdirSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { FileSender } from '../../lib/agent/files/file-sender.ts'
 import { NodeFiles } from '../../lib/aggregator/artifacts/node-files.ts'
@@ -8,7 +8,7 @@ import { Storage } from '../../lib/aggregator/storage/storage.ts'
 import { Storer } from '../../lib/artifact/storer.ts'
 import { monotonicMs } from '../../lib/base/clock.ts'
 import { UploadReport, UploadWait } from '../../lib/journal/uploads.ts'
-import { yieldPath } from '../../lib/ledger/bucket-head.ts'
+import { yieldPath } from '../../lib/ledger/run-paths.ts'
 import { scratch } from '../journal/helpers.ts'
 
 vi.mock('../../lib/base/clock.ts', async (original) => ({
@@ -66,13 +66,18 @@ function headNode(setup: Setup, isPast: IsPast, report: UploadReport, dir: strin
     },
     overdue: () => (numbers.isBusy ? [version] : []),
   }
-  const outboxes = {
-    get uploaded() {
+  const uploads = {
+    backend: { isStorage: true },
+    get bytes() {
       return Number(isPast(progresses))
     },
-    uploadBacklog: () => (isNoted && !isSent ? [version] : []),
+    pendingAssets: 0,
+    backlog: () => (isNoted && !isSent ? [version] : []),
+    retry: () => (isSent ||= isPast(recovers)),
+  }
+  const outboxes = {
+    uploads: [uploads],
     upload: () => !numbers.isBusy && !files.isBusy && (isSent || (head === 'number' && !isNoted)),
-    retryUploads: () => (isSent ||= isPast(recovers)),
     close() {},
   }
   const context = {
@@ -85,8 +90,6 @@ function headNode(setup: Setup, isPast: IsPast, report: UploadReport, dir: strin
     state: {
       events: [],
       artifacts: { complete: [] },
-      runMetadata: { assetCount: 0 },
-      standing: () => ({ settled: 0 }),
     },
   }
   const idle = () => Promise.resolve()
@@ -102,7 +105,6 @@ async function exit(setup: Setup, hasReports = false) {
   const isPast: IsPast = (seconds = Infinity) => elapsed() >= seconds
   const reportOf = (name: string) =>
     hasReports ? new UploadReport(folder, name, true) : ({ show() {}, clear() {} } as never)
-  mkdirSync(dirname(yieldPath(dir)))
   const sender = otherNode(setup, isPast, reportOf('agent'))
   const { storage, files } = headNode(setup, isPast, reportOf('run'), dir)
   const [wait, ended] = [new UploadWait((line) => lines.push(line)), { head: -1, node: 0 }]

@@ -5,7 +5,7 @@
 import {
   CONNECT_MS, EXIT_FAILED_GRACE_MS, HEAD_PATIENCE_MS, HOST_LOOKUP_MS, PROVENANCE_END_MS,
 } from '../../lib/agent/limits.ts'
-import { MEMBER_SILENT_MS } from '../../lib/aggregator/limits.ts'
+import { MEMBER_SILENT_MS, TRACKER_STALL_MS } from '../../lib/aggregator/limits.ts'
 import { ANSWER_SILENCE_MS } from '../../lib/artifact/limits.ts'
 import { COMET_CHECK_MS } from '../../lib/backend/comet/limits.ts'
 import {
@@ -129,6 +129,9 @@ const AFTER: Part = {
     ['… versions for the run\'s bucket, without progress', VERSION_STALL_MS,
       'VERSION_STALL_MS, or an `--exit-timeout` that is set', 'stderr lists them; they stay pending',
       'test/bucket/exit-wait.test.ts'],
+    ['… files for a tracker, without progress', TRACKER_STALL_MS,
+      'TRACKER_STALL_MS, or an `--exit-timeout` that is set', 'stderr counts them; they stay pending',
+      'test/delivery/tracker-uploads.test.ts'],
     ['… after a signal from a launcher that is stopping its tasks', STOPPED_WAIT_MS + END_LOOK_MS,
       'STOPPED_WAIT_MS + END_LOOK_MS', 'The agent and aggregator continue',
       'test/launchers/jobs.long.test.ts'],

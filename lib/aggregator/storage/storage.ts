@@ -1,26 +1,20 @@
 /** Uploads a run to its bucket. At the end: its head, its tables, then its files while bytes move. */
-import { existsSync, rmSync } from 'node:fs'
+import { existsSync } from 'node:fs'
+import { present } from '../../base/assert.ts'
 import { monotonicMs, sleep } from '../../base/clock.ts'
 import { UPLOAD_STALL_MS } from '../../base/limits.ts'
 import { printable } from '../../base/printable.ts'
-import { plural } from '../../base/terminal.ts'
 import type { LedgerUploader } from '../../bucket/index.ts'
 import { END_POLL_MS } from '../../delivery/limits.ts'
+import { storageOf, type Uploads } from '../../delivery/uploads.ts'
 import type { Notice } from '../../journal/notices.ts'
 import { retryNote, stalledMs, type UploadReport } from '../../journal/uploads.ts'
-import { yieldPath } from '../../ledger/bucket-head.ts'
 import type { Entry } from '../../ledger/index.ts'
-import { sideStreamOf } from '../../state/accounting/delivered.ts'
+import { yieldPath } from '../../ledger/run-paths.ts'
 import type { Batch } from '../../wire/index.ts'
+import { fileList } from './file-list.ts'
 import { admitGuests } from './guests.ts'
-import {
-  BACKLOG_MS,
-  BACKLOG_VERSIONS,
-  CACHE_TRIM_MS,
-  TABLES_MS,
-  UPLOAD_RETRY_MS,
-  UPLOADS_NAMED_MAX,
-} from '../limits.ts'
+import { BACKLOG_MS, BACKLOG_VERSIONS, CACHE_TRIM_MS, TABLES_MS, UPLOAD_RETRY_MS } from '../limits.ts'
 import type { AggregatorOptions } from '../options.ts'
 import type { Part } from '../part.ts'
 import type { PartsContext } from '../parts-context.ts'
@@ -31,6 +25,7 @@ export class Storage implements Part {
   readonly #options: AggregatorOptions
   readonly #context: PartsContext
   readonly #uploader: LedgerUploader
+  readonly #uploads: Uploads
   readonly #report: UploadReport | null
   readonly #index: (ms: number) => Promise<void>
   #uploaded = 0
@@ -43,7 +38,6 @@ export class Storage implements Part {
   /** When the uploads last kept up with the checkpoints. */
   #keptUpAt = monotonicMs()
   #eventsSeen: number
-  #isStopping = false
 
   /** @param index The last pass of the indexer. */
   constructor(
@@ -59,7 +53,7 @@ export class Storage implements Part {
     this.#report = report
     this.#index = index
     this.#eventsSeen = context.state.events.length
-    rmSync(yieldPath(context.dir), { force: true })
+    this.#uploads = present(storageOf(context.outboxes), 'a run in a bucket has that backend')
   }
 
   async start(): Promise<void> {
@@ -82,10 +76,10 @@ export class Storage implements Part {
   }
 
   tick(isEnding: boolean): void {
-    const [now, { outboxes, files }] = [monotonicMs(), this.#context]
-    const hasProgressed = outboxes.uploaded !== this.#uploaded
+    const [now, { files }] = [monotonicMs(), this.#context]
+    const hasProgressed = this.#uploads.bytes !== this.#uploaded
     if (isEnding) this.#watchVersions(now)
-    this.#uploaded = outboxes.uploaded
+    this.#uploaded = this.#uploads.bytes
     this.#watchBacklog(now, hasProgressed)
     this.#progressAt = hasProgressed || !isEnding ? now : Math.max(this.#progressAt, files.progressAt)
     if (isEnding) this.#report?.show(() => this.#line(), this.#stalledMs())
@@ -133,7 +127,7 @@ export class Storage implements Part {
       if (this.#stalledMs() >= UPLOAD_STALL_MS) return
       if (monotonicMs() - retriedAt < UPLOAD_RETRY_MS) continue
       retriedAt = monotonicMs()
-      outboxes.retryUploads()
+      this.#uploads.retry()
     }
   }
 
@@ -142,8 +136,8 @@ export class Storage implements Part {
   }
 
   #watchVersions(now: number): void {
-    const [{ outboxes, files, state }, { numbers }] = [this.#context, this.#uploader]
-    const backlog = outboxes.uploadBacklog().length
+    const [{ files, state }, { numbers }] = [this.#context, this.#uploader]
+    const backlog = this.#uploads.backlog().length
     const isPending = numbers.isBusy ? !numbers.isRejected : backlog > 0
     this.#retriesVersion = (isPending || files.isBusy) && !this.#isInterrupted
     // These steps move no bytes, but the requests that follow them need time, even after a long outage.
@@ -158,12 +152,12 @@ export class Storage implements Part {
   }
 
   #watchBacklog(now: number, hasProgressed: boolean): void {
-    const [{ outboxes, state, lifetime }, id] = [this.#context, 'bucket:backlog']
-    this.#isStopping ||= state.events
+    const [{ state, lifetime }, id] = [this.#context, 'bucket:backlog']
+    this.#uploads.isEnding ||= state.events
       .slice(this.#eventsSeen)
       .some(({ event }) => event['type'] === 'signal' || event['type'] === 'stop-request')
     this.#eventsSeen = state.events.length
-    const backlog = outboxes.uploadBacklog(this.#isStopping)
+    const backlog = this.#uploads.backlog()
     const name = backlog.at(-1)?.name
     if (backlog.filter((one) => one.name === name).length < BACKLOG_VERSIONS) this.#keptUpAt = now
     if (!hasProgressed || now - this.#keptUpAt < BACKLOG_MS || this.notices.some((one) => one.id === id))
@@ -182,16 +176,8 @@ export class Storage implements Part {
   }
 
   #missing(): string {
-    const { state, status, outboxes } = this.#context
-    const versions = [
-      ...outboxes.uploadBacklog().map(({ name, version }) => `${name}:${version}`),
-      ...this.#uploader.numbers.overdue(true).map(({ name }) => `a new version of ${name}`),
-    ]
-    const assets = state.runMetadata.assetCount - state.standing(sideStreamOf('bucket', 'assets')).settled
-    const newest = assets > 0 ? (status().assets?.newest ?? []).slice(-assets).map(({ name }) => name) : []
-    const names = [...versions, ...newest].slice(0, UPLOADS_NAMED_MAX)
-    const more = versions.length + assets - names.length
-    return printable(names.join(', ') + (more > 0 ? ` and ${plural(more, 'other file')}` : ''))
+    const unnumbered = this.#uploader.numbers.overdue(true).map(({ name }) => name)
+    return fileList(this.#uploads, this.#context.status, unnumbered)
   }
 }
 

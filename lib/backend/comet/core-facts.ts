@@ -7,6 +7,7 @@
 import { COMET_EARLIER_RUNS_MAX, COMET_PARAMETERS_BATCH } from './limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import type { RunExtras } from '../../record/value-labels.ts'
+import { missingFiles, NO_MISSING_FILES } from '../core-missing-files.ts'
 import { graphRequest } from './core-assets.ts'
 import { nameOf, textOf } from './core-names.ts'
 import { gitOf, systemOf } from './core-provenance.ts'
@@ -28,6 +29,7 @@ const KINDS = ['other', 'tag', 'param', 'node', 'git', 'system', 'graph'] as con
 /** Whose experiment it is; told first. And which runs were in it before. */
 const [OWNER, EARLIER] = ['rankzero run', 'rankzero earlier runs']
 const CREATOR = 'Created from'
+export const MISSING_FILES = 'rankzero missing files'
 
 /** Of what the server answers when asked for others, or parameters. Null: it has none of this name. */
 export function currentOf(answer: Readonly<Record<string, unknown>> | null, wanted: string): string | null {
@@ -49,7 +51,7 @@ export function earlierOf(others: Readonly<Record<string, unknown>> | null, run:
 
 export function factsOf(
   picture: RunStatus, tags: readonly string[], earlier: readonly string[] = [],
-  view: RunExtras | null = null,
+  view: RunExtras | null = null, hasLackedFiles = false,
 ): Facts {
   const facts: Facts = new Map()
   const set = (kind: typeof KINDS[number], name: string, value: unknown): void => {
@@ -62,6 +64,8 @@ export function factsOf(
   if (!picture.others?.some(({ key }) => key === CREATOR)) set('other', CREATOR, 'rankzero')
   set('other', 'rankzero ranks', picture.ranks)
   if (picture.status !== null) set('other', 'rankzero status', picture.status)
+  const missing = missingFiles(picture, 'comet')
+  if (missing !== null || hasLackedFiles) set('other', MISSING_FILES, missing ?? NO_MISSING_FILES)
   // Comet's own names for them: its table groups experiments by an other.
   for (const what of ['group', 'notes'] as const) {
     if (picture[what] !== undefined) set('other', what, textOf(picture[what]))

@@ -66,6 +66,7 @@ export class Experiment {
   private uploaded: Extent | null = null
   /** Other runs whose points it has. */
   private earlier: string[] = []
+  private hasLackedFiles = false
 
   /** The server shows it so, since the last 429 that anybody got. */
   private isThrottled = false
@@ -106,17 +107,10 @@ export class Experiment {
     this.over(status)
     const told = await this.tell(signal)
     if (isOpen(told)) return told
-    const { handle, shown: picture } = this
+    const { handle } = this
     if (handle === null) return { is: 'later', message: 'the Comet backend is not open' }
-    // Comet keeps the crash that an earlier job of the run has reported.
-    const isResumed = picture?.continuations?.some(({ follows }) => (follows?.jobs ?? 0) > 0) === true
-    if (status !== 'finished' || (isResumed && picture?.failed[0] !== undefined)) {
-      const [failure] = status === 'finished' ? [] : picture?.failed ?? []
-      const why = failure === undefined ? status : `${status}: ${failureText(failure)}`
-      const request = report(handle.key, status === 'finished' ? '' : why, status === 'failed')
-      const { outcome } = await this.last.take(`report ${why}`, () => this.send(request, 'report', signal))
-      if (isOpen(outcome)) return outcome
-    }
+    const reported = await this.reportCrash(handle, status, signal)
+    if (isOpen(reported)) return reported
     if (this.isThrottled) {
       // All has come after all. A server that knows no such mark says so, and that is no fault.
       const { outcome } = await this.send(clearThrottled(handle.key), 'mark-not-throttled', signal)
@@ -129,6 +123,19 @@ export class Experiment {
     this.last.forget()
     this.handle = null
     return outcome
+  }
+
+  /** Or withdraws the crash that an earlier job of the run has reported, which Comet keeps. */
+  private async reportCrash(
+    { key }: Handle, status: string, signal: AbortSignal, urgent = false,
+  ): Promise<Outcome> {
+    const { continuations = [], failed = [] } = this.shown ?? {}
+    const isResumed = continuations.some(({ follows }) => (follows?.jobs ?? 0) > 0)
+    if (status === 'finished' && !(isResumed && failed.length > 0)) return { is: 'done' }
+    const [failure] = status === 'finished' ? [] : failed
+    const why = failure === undefined ? status : `${status}: ${failureText(failure)}`
+    const request = report(key, status === 'finished' ? '' : why, status === 'failed')
+    return (await this.last.take(`report ${why}`, () => this.send(request, 'report', signal, urgent))).outcome
   }
 
   /** How the run ended, which its picture says later. */
@@ -165,7 +172,8 @@ export class Experiment {
 
   facts(): Facts {
     const { shown: picture, options: { tags } } = this
-    return picture === null ? new Map() : factsOf(picture, tags, this.earlier, this.view())
+    if (picture === null) return new Map()
+    return factsOf(picture, tags, this.earlier, this.view(), this.hasLackedFiles)
   }
 
   view(): RunExtras | null {
@@ -187,7 +195,7 @@ export class Experiment {
     if (handle === null) return
     this.over(status)
     const signal = AbortSignal.timeout(COMET_LEAVE_MS)
-    await Promise.all([this.tell(signal), this.stopBeats()])
+    await Promise.all([this.tell(signal), this.reportCrash(handle, status, signal, true), this.stopBeats()])
     await this.send(beat(handle, false, wallMs()), 'end', signal, true)
   }
 
@@ -215,6 +223,7 @@ export class Experiment {
     this.workspace = met.workspace
     this.uploaded = met.uploaded
     this.earlier = met.earlier
+    this.hasLackedFiles = met.hasLackedFiles === true
     this.isThrottled ||= met.isThrottled
     this.known = new Map()
     this.isResting = false

@@ -4,13 +4,14 @@
  * In: requests of core-requests.ts. Out: an answer, a failure, or that the budget says to wait.
  */
 import { randomBytes } from 'node:crypto'
+import { present } from '../../base/assert.ts'
 import { monotonicMs } from '../../base/clock.ts'
 import type { Content } from '../../artifact/index.ts'
 import type { Key } from '../../config/keys.ts'
 import type { Answer, Failure } from '../../http/core-answer.ts'
 import { HttpClient, type Connect, type HttpRequest } from '../../http/index.ts'
 import type { Credentials } from '../../http/login.ts'
-import { SentBytes } from '../../http/sent-bytes.ts'
+import { SentBytes, type Attempt } from '../../http/sent-bytes.ts'
 import { COMET_SPARE_CALLS } from './limits.ts'
 import type { Budget } from '../core-budget.ts'
 import { isDenied } from './core-answer.ts'
@@ -71,7 +72,7 @@ export class Http {
     })
   }
 
-  /** Of files: as far as they have left this machine, on a line that is as slow as one may be. */
+  /** Of files, without what was sent again. */
   get sentBytes(): number {
     return this.sent.total
   }
@@ -85,8 +86,10 @@ export class Http {
       const waitMs = budget.spend(wants, monotonicMs(), COMET_SPARE_CALLS)
       if (waitMs > 0) return { waitMs }
     }
-    const got = await this.client.call(this.asCall(request), signal)
-    if (request.form !== undefined) this.sent.settle()
+    const content = request.form?.content
+    const attempt = content ? this.sent.begin(content.sha256, content.size) : undefined
+    const got = await this.client.call(this.asCall(request, attempt), signal)
+    attempt?.end('status' in got && got.status < 300)
     return got
   }
 
@@ -94,7 +97,7 @@ export class Http {
     this.client.close()
   }
 
-  private asCall(request: Request): HttpRequest {
+  private asCall(request: Request, attempt: Attempt | undefined): HttpRequest {
     const { method, path, body, gzip = false, bytesMax, kind, form, signed } = request
     const key = JSON.stringify(this.apiKey)
     const call: HttpRequest = {
@@ -102,7 +105,8 @@ export class Http {
       ...bytesMax === undefined ? {} : { bytesMax }, isBatch: kind === 'metric' || kind === 'output',
     }
     if (form === undefined) return call
-    const { boundary, ...upload } = formOf(form, (one) => this.sent.count(this.options.contentOf!(one)))
+    const { boundary, ...upload } = formOf(form, (one) =>
+      present(attempt, 'a form with a content has an attempt').count(this.options.contentOf!(one)))
     return { ...call, upload, headers: { 'content-type': `multipart/form-data; boundary=${boundary}` } }
   }
 }

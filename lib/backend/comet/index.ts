@@ -221,6 +221,7 @@ function textWriter(experiment: () => Experiment, batches: Batches, rates: Rates
 const versionWriter = (experiment: () => Experiment, parent: string, domain: () => string): VersionWriter =>
   new VersionWriter({
     get sentBytes() { return experiment().sentBytes },
+    keepsOrder: true,
     open: () => experiment().open('asset'),
     send: (stored, signal) => withReceipt(parent, domain(), stored.version, (receiptFile) =>
       new VersionUpload({ ...stored, experiment: experiment(), parent, receiptFile, signal }).send()),

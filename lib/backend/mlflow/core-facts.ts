@@ -6,6 +6,7 @@
  */
 import { MLFLOW_PARAM_CHARS_MAX, MLFLOW_TAG_CHARS_MAX } from './limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
+import { missingFiles, NO_MISSING_FILES } from '../core-missing-files.ts'
 import { keyed, type Named } from './core-keys.ts'
 import { textOf } from './core-names.ts'
 import { OWNER, type Fact } from './core-requests.ts'
@@ -21,6 +22,8 @@ const STATUSES: Readonly<Record<string, string>> = {
   lost: 'KILLED',
 }
 
+const MISSING_FILES = 'rankzero.missing_files'
+
 export const statusOf = (status: string): string => STATUSES[status] ?? 'FAILED'
 
 /** What is not `known` to the server yet. Parameters whose value has changed are tags. */
@@ -29,6 +32,8 @@ export function newsOf(
 ): { params: Fact[]; tags: Fact[] } {
   const params: Fact[] = []
   const tags = tagsOf(picture, labels)
+  const missing = missingFiles(picture, 'mlflow')
+  if (missing !== null || known.tags.has(MISSING_FILES)) tags.set(MISSING_FILES, missing ?? NO_MISSING_FILES)
   const fields = picture.params.flatMap(({ key, value }) => [...flat([key], value)])
   for (const [key, value] of keyed(fields, colons, known.params)) {
     const before = known.params.get(key)

@@ -55,7 +55,9 @@ export class VersionUpload {
     receiptFile.save(receipt)
     const source = await this.sendFiles(holder, receipt, earlier !== null && run.dialect.hasFolders)
     await this.call(logFacts(own.id, [], [locationTag(version, source)]))
-    if (isModel) await this.register(models.find((one) => one['run_id'] === holder.id), source, receipt)
+    // The registry numbers versions as they come, and takes the highest for the latest.
+    if (isModel && !this.options.isEarly)
+      await this.register(models.find((one) => one['run_id'] === holder.id), source, receipt)
     return { is: 'done' }
   }
 
@@ -78,8 +80,7 @@ export class VersionUpload {
     for (const { path: name, size, sha256 } of contents.slice(receipt.sent)) {
       const path = `${folder}/${filePathOf(name, hasFolders)}`
       if (!mayHaveMore || await this.sizeThere(holder, path) !== size) {
-        const upload = store.uploadOf({ size: size!, sha256: sha256! })
-        mustBeDone(await store.store(path, upload, signal, holder))
+        mustBeDone(await store.upload(path, { size: size!, sha256: sha256! }, signal, holder))
       }
       receipt.sent++
       receiptFile.save(receipt)

@@ -12,8 +12,8 @@ import { contentOfAsset } from '../../record/index.ts'
 import type { Driver } from '../driver.ts'
 import type { StreamAsset } from '../port.ts'
 import { MEDIA_AT_ONCE, OTHER_NODE_MS, VERSIONS_AT_ONCE_BYTES } from './limits.ts'
-import { NewestFirst, type VersionKind } from './newest-first.ts'
 import { BucketSink } from './sink.ts'
+import { StorageVersions, type VersionKind } from './storage-versions.ts'
 import { StorageWriter, type Kind } from './storage-writer.ts'
 
 const can = { bytesMax: ASSET_BATCH_BYTES, ageMs: 0, amends: true, sendMs: ASSET_SEND_MS }
@@ -100,8 +100,9 @@ export const driver: Driver = {
     const sinks = [sinkOf(MEDIA_FOLDER), sinkOf(ARTIFACTS_FOLDER)] as const
     return {
       ...base,
+      isStorage: true,
       assets: new StorageWriter(sinks[0], MEDIA),
-      versions: new NewestFirst(sinks[1], VERSIONS),
+      versions: new StorageVersions(sinks[1], VERSIONS),
       close: () => sinks.forEach((sink) => sink.close()),
     }
   },

@@ -10,5 +10,3 @@ export const [OTHER_NODE_MS, OTHER_NODE_POLL_MS] = [5000, 1000]
 export const [PENDING_RECHECKED, PENDING_NAMED_MAX] = [4, 5]
 /** Each change rewrites the whole index, so up to this many versions of this total size share one. */
 export const [VERSIONS_AT_ONCE, VERSIONS_AT_ONCE_BYTES] = [200, 4 * 1024 * 1024]
-/** An upload that takes less than this (ms) is never interrupted for a newer version. */
-export const OVERTAKE_AFTER_MS = 1000

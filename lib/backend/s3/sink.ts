@@ -27,8 +27,6 @@ interface Options {
 
 export class BucketSink implements VersionSink {
   sentBytes = 0
-  /** The same without what was sent again. */
-  advanced = 0
   warning = ''
   readonly #options: Options
   #store: RemoteStore<Bucket> | null = null
@@ -96,12 +94,9 @@ export class BucketSink implements VersionSink {
       const store = (this.#store ??= openRemote(url, env, { connect })).withSignal(signal)
       if (!this.#isPrepared) await store.prepare()
       this.#isPrepared = true
-      const uploader = new Uploader(store, parent, {
-        // Delivery gives up when this number stands still, so work that sends nothing counts as one byte.
-        onProgress: (bytes) => { this.sentBytes += bytes || 1 },
-        onLocked: (error) => { throw error },
-      })
-      uploader.onAdvance = (bytes) => { this.advanced += bytes || 1 }
+      const uploader = new Uploader(store, parent, { onLocked: (error) => { throw error } })
+      // Delivery gives up when this number stands still, so work that sends nothing counts as one byte.
+      uploader.onAdvance = (bytes) => { this.sentBytes += bytes || 1 }
       return await push(uploader) ?? { is: 'done' }
     } catch (error) {
       if (error instanceof S3Error && error.reason === 'NoSuchBucket' && !['', url].includes(currentUrl)) {

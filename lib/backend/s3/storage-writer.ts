@@ -46,7 +46,7 @@ export class StorageWriter<Item> implements Writer<Item> {
     Buffer.from(parts.map((part) => Buffer.from(part).toString()).join('\n'))
 
   progress = (): { bytes: number; aside: number } => ({
-    bytes: this.#sink.advanced,
+    bytes: this.#sink.sentBytes,
     aside: this.#deferred?.length ?? this.#cursor.pending,
   })
 

@@ -3,7 +3,7 @@
  * and writes down what it found. The other ranks read that, so all get the same answer however late they are.
  */
 import { randomBytes } from 'node:crypto'
-import { mkdirSync, existsSync, writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { monotonicMs, sleep, wallMs } from '../../base/clock.ts'
@@ -13,9 +13,10 @@ import { hostName } from '../../base/platform.ts'
 import { say } from '../../base/terminal.ts'
 import { procStart } from '../../journal/index.ts'
 import { announceResume, RESUME_MODES } from '../../launch/selection/attach.ts'
-import { isBucketView, cachePath, yieldPath } from '../../ledger/bucket-head.ts'
+import { isBucketView } from '../../ledger/bucket-head.ts'
 import { readJson, writeJson } from '../../ledger/json-file.ts'
 import { readEndpoint } from '../../ledger/run-directory.ts'
+import { yieldPath } from '../../ledger/run-paths.ts'
 import { KEY_FREE_MS } from '../../lock/limits.ts'
 import { sha256 } from '../../rank/sha256.ts'
 import type { FoundRun } from '../../reader/find-run.ts'
@@ -332,7 +333,6 @@ async function awaitAggregator(found: FoundRun, turn: Turn): Promise<boolean> {
     // A supervisor keeps its aggregator, whether or not that has got the key.
     const mayStay = ['acquiring', 'refused', 'live'].includes(seen.status?.state ?? '')
     if (!isIdle || monotonicMs() - begun >= (mayStay ? ATTACH_GRACE_MS : ATTACH_DELIVERY_MS)) return true
-    if (seen.status?.state === 'draining' && existsSync(cachePath(found.dir)))
-      writeFileSync(yieldPath(found.dir), '')
+    if (seen.status?.state === 'draining') writeFileSync(yieldPath(found.dir), '')
   }
 }

@@ -4,7 +4,7 @@ import { UPLOAD_STALL_MS } from '../../base/limits.ts'
 import { say } from '../../base/terminal.ts'
 import { END_POLL_MS } from '../../delivery/limits.ts'
 import { closeNotices, takeNotices } from '../../journal/notices.ts'
-import { fileNoticesPath, uploadsPath, UploadWait } from '../../journal/uploads.ts'
+import { fileNoticesPath, interruptUploads, uploadsPath, UploadWait } from '../../journal/uploads.ts'
 import type { JobPart } from '../part.ts'
 
 export class Uploads implements JobPart {
@@ -18,8 +18,11 @@ export class Uploads implements JobPart {
     this.#job = job
   }
 
-  signaled(): void {
-    this.#limit = Math.min(this.#limit, monotonicMs() + UPLOAD_STALL_MS)
+  /** @param limitsAll Otherwise, only the uploads to trackers stop. */
+  signaled(limitsAll: boolean): void {
+    const shm = this.#shm()
+    if (shm !== null) interruptUploads(uploadsPath(shm, this.#job))
+    if (limitsAll) this.#limit = Math.min(this.#limit, monotonicMs() + UPLOAD_STALL_MS)
   }
 
   readonly leftMs = (): number => {

@@ -74,7 +74,7 @@ export class JobSignals {
       })
     }
     // After one SIGTERM, the platform sets the deadline.
-    if (this.first !== null || signal !== 'SIGTERM') this.#uploads.signaled()
+    this.#uploads.signaled(this.first !== null || signal !== 'SIGTERM')
     this.first ??= signal
     this.count++
   }

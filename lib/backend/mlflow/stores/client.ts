@@ -2,6 +2,8 @@
 import { rmSync } from 'node:fs'
 import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
+import { Readable } from 'node:stream'
+import { finished } from 'node:stream/promises'
 import { errnoOf, messageOf } from '../../../base/errors.ts'
 import type { Failure } from '../../../http/core-answer.ts'
 import type { Connect, HttpClient, HttpRequest, WholeAnswer } from '../../../http/index.ts'
@@ -11,7 +13,7 @@ import type { Outcome } from '../../port.ts'
 import { failureOf, type Bridge } from '../client/bridge.ts'
 import { callWhenReady } from '../client/transport.ts'
 import type { MlflowRun } from '../run.ts'
-import { STORE_ESTIMATE_MS, STORE_RESPONSE_MS, STORE_WAIT_MS_MAX } from './limits.ts'
+import { STORE_RESPONSE_MS, STORE_WAIT_MS_MAX } from './limits.ts'
 import type { Source, Transfer } from './port.ts'
 
 export class ClientStore {
@@ -63,21 +65,9 @@ export class ClientStore {
       patienceMs: Math.min(STORE_RESPONSE_MS + source.length / HTTP_RATE_MIN, STORE_WAIT_MS_MAX),
     }
     const call = (): Promise<WholeAnswer | Failure> => callWhenReady(this.bridge, this.http, request, signal)
-    let left = source.length
-    const advance = (bytes: number): void => {
-      source.file?.count(Math.min(bytes, left))
-      left -= Math.min(bytes, left)
-    }
-    // Without progress, the outbox would give up a long upload.
-    const estimate = setInterval(advance, STORE_ESTIMATE_MS, STORE_ESTIMATE_MS * HTTP_RATE_MIN)
-    try {
-      const { outcome } = await this.run.send(request, `upload of ${path}`, signal, { call })
-      if (outcome.is === 'done') advance(left)
-      else await this.bridge.dropStaleKeys()
-      return outcome
-    } finally {
-      clearInterval(estimate)
-    }
+    const { outcome } = await this.run.send(request, `upload of ${path}`, signal, { call })
+    if (outcome.is !== 'done') await this.bridge.dropStaleKeys()
+    return outcome
   }
 
   private async exchange({ body }: HttpRequest, signal: AbortSignal): Promise<WholeAnswer | Failure> {
@@ -90,6 +80,7 @@ export class ClientStore {
 
 async function stage({ file, chunks }: Source, path: string): Promise<void> {
   if (file === undefined) return writeFile(path, chunks())
-  await file.verify()
-  await symlink(resolve(file.path), path)
+  // Reading verifies the file. The client reports no progress, so it then counts as awaiting the response.
+  await finished(Readable.from(chunks()).resume())
+  await symlink(resolve(file), path)
 }

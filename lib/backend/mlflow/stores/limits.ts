@@ -15,5 +15,3 @@ export const STORE_PARTS_MAX = 10_000
 export const STORE_URLS_BYTES_MAX = 32 * MiB
 /** S3 accepts this many bytes in one PUT. */
 export const STORE_PUT_BYTES_MAX = 5 * 1024 * MiB
-/** MLflow's client reports no progress, so an estimate advances this often (ms). */
-export const STORE_ESTIMATE_MS = 10_000

@@ -10,13 +10,8 @@ export interface Source {
   length: number
   /** The bytes, counted as sent. Throws if they are not the recorded ones. */
   chunks: () => AsyncIterable<Uint8Array>
-  /** Present if a file has exactly these bytes, so that another process can send it. */
-  file?: {
-    path: string
-    /** Throws if the file is damaged. */
-    verify: () => Promise<void>
-    count: (sentBytes: number) => void
-  }
+  /** The path of a file that has exactly these bytes, so that another process can send it. */
+  file?: string
 }
 
 export interface Transfer {

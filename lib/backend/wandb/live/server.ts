@@ -5,7 +5,7 @@ import { messageOf } from '../../../base/errors.ts'
 import { greatest } from '../../../base/extremes.ts'
 import { isAnswer, quotaPauseOf, type Answer, type Failure } from '../../../http/core-answer.ts'
 import type { HttpClient } from '../../../http/index.ts'
-import { SentBytes } from '../../../http/sent-bytes.ts'
+import { SentBytes, type Attempt } from '../../../http/sent-bytes.ts'
 import type { CallsStatus } from '../../../record/run-status.ts'
 import { listOf, objectOf, type Json } from '../../core-json.ts'
 import { callText, outcomeOf, problemText, said } from '../../core-outcome.ts'
@@ -228,11 +228,12 @@ export class WandbServer {
     const server = url.startsWith(`${this.#root}/`) ? this.#root : new URL(url).origin
     // By descriptor, because a newer file may take the name meanwhile.
     const file = await open(source)
+    let attempt: Attempt | undefined
+    let isStored = false
     try {
-      const upload = {
-        length: (await file.stat()).size,
-        chunks: () => this.#sent.count(file.createReadStream({ start: 0, autoClose: false })),
-      }
+      const { size: length } = await file.stat()
+      const { count } = (attempt = this.#sent.begin(name, length))
+      const upload = { length, chunks: () => count(file.createReadStream({ start: 0, autoClose: false })) }
       const request = {
         method: 'PUT',
         path: url.slice(server.length),
@@ -241,8 +242,9 @@ export class WandbServer {
         upload,
       } as const
       confirmed(await this.#storeOf(server).call(request, this.#closed.signal), `upload of ${name}`, null)
+      isStored = true
     } finally {
-      this.#sent.settle()
+      attempt?.end(isStored)
       await file.close()
     }
   }

@@ -1,0 +1,20 @@
+/** Says in a tracker which files its run lacks, because its final status alone would suggest none. Pure. */
+import type { RunStatus } from '../record/run-status.ts'
+
+/** What the tag says once a `sync` has delivered the rest. */
+export const NO_MISSING_FILES = 'none'
+
+/** Such as `1 version pending, 2 files refused`. Null if nothing is missing, or the run has not ended. */
+export function missingFiles({ backends, status }: RunStatus, backend: string): string | null {
+  const { assets, versions } = backends.find(({ name }) => name === backend) ?? {}
+  const counts = [
+    [versions?.pending, 'version', 'pending'],
+    [assets?.pending, 'file', 'pending'],
+    [versions?.rejected, 'version', 'refused'],
+    [assets?.rejected, 'file', 'refused'],
+  ] as const
+  const parts = counts.flatMap(([count = 0, noun, how]) =>
+    count > 0 ? `${count} ${noun}${count === 1 ? '' : 's'} ${how}` : [],
+  )
+  return status === null || parts.length === 0 ? null : parts.join(', ')
+}
