@@ -49,13 +49,20 @@ export function outcomeOf(
   const asked = afterMs === undefined ? {} : { afterMs }
   if (status === 429 || status === 425) return { is: 'later', message, ...asked }
   const mendMs = got.isRenewable === true ? HTTP_RENEW_MS : HTTP_MEND_MS
-  if (mendable(got)) return { is: 'later', message, afterMs: mendMs, stuck: 'again' }
+  if (mendable(got) || [301, 307, 308].includes(status))
+    return { is: 'later', message, afterMs: mendMs, stuck: 'again' }
   if (status >= 400 && status < 500 && status !== 408) return { is: 'refused', message }
   return { is: 'unsure', message, ...asked }
 }
 
 /** What became of call `what`, on one line. `variable`: the one that says where the server is. */
 export function callText(got: Answer | Failure, what: string, variable: string): string {
+  // The query of a login page may carry a token.
+  const location = isAnswer(got) && got.status < 400 && got.headers['location']?.replace(/[?#].*|[^/]*@/gs, '')
+  if (location) {
+    return `${what}: HTTP ${got.status} redirects to${said(location).slice(1)}; set ${variable} to the `
+      + "server's own address"
+  }
   if (isAnswer(got)) return `${what}: HTTP ${got.status}${said(got.text)}`
   const code = got.code === '' ? '' : ` (${got.code})`
   const remedy = remedyOf(got, variable)

@@ -44,7 +44,27 @@ const UNSENT = new RegExp(
   + '|ENETUNREACH|ENETDOWN|EADDRNOTAVAIL|ERR_TLS_\\w+|\\w*CERT\\w*|UNABLE_TO_\\w+|EPROTO)$')
 
 /** A proxy that does not lead to the server. */
-const UNTUNNELED = /^Proxy response \((\d+)\)/
+const UNTUNNELED = /^Proxy (?:response|Authentication Required) \((\d+)\)/
+
+/** A proxy's refusal of a plain request must not count as the server's, which is final. */
+export const isProxyRefusal = (status: number, headers: Answer['headers']): boolean =>
+  status >= 400 && status < 500 && status !== 413
+    && (headers['x-squid-error'] !== undefined || /^tinyproxy/.test(headers['server'] ?? '')
+      || /\berror=/.test(headers['proxy-status'] ?? ''))
+
+/**
+ * The server's new root, if a redirect only moves it on its host. Credentials go to no other host, and do not
+ * leave TLS.
+ */
+export function movedRoot(root: string, path: string, { status, headers: { location } }: Answer): string | null {
+  if ((status !== 307 && status !== 308) || location === undefined) return null
+  const from = new URL(root + path)
+  const to = URL.parse(location, from.href)
+  if (to?.hostname !== from.hostname || !['https:', from.protocol].includes(to.protocol)) return null
+  const rest = (from.pathname + from.search).slice(new URL(root).pathname.replace(/\/$/, '').length)
+  const target = to.origin + to.pathname + to.search
+  return target.endsWith(rest) && target !== from.href ? target.slice(0, target.length - rest.length) : null
+}
 
 export const isUnsent = ({ code, message }: Failure): boolean => UNSENT.test(code) || UNTUNNELED.test(message)
 

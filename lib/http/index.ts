@@ -17,15 +17,15 @@ import { monotonicMs, wallMs } from '../base/clock.ts'
 import { errnoOf, messageOf } from '../base/errors.ts'
 import {
   HTTP_ANSWER_BYTES_MAX, HTTP_ANSWER_MS, HTTP_CALL_MS, HTTP_CONNECT_MS, HTTP_FAILING_MAX,
-  HTTP_ISSUER_AGAIN_MS, HTTP_RATE_MIN, HTTP_SKEW_MS, HTTP_UNSENT_BYTES_MAX,
+  HTTP_ISSUER_AGAIN_MS, HTTP_RATE_MIN, HTTP_REDIRECTS_MAX, HTTP_SKEW_MS, HTTP_UNSENT_BYTES_MAX,
 } from './limits.ts'
 import {
-  CLOSED, isAnswer, isUntrusted, skewOf, skewText, type Answer, type Failure,
+  CLOSED, isAnswer, isProxyRefusal, isUntrusted, movedRoot, skewOf, skewText, type Answer, type Failure,
 } from './core-answer.ts'
 import { Calls, lineOf, pathOf } from './core-calls.ts'
 import type { Gate } from './gate.ts'
 import { Login, type LoginOptions } from './login.ts'
-import { dispatcherFor } from './proxy.ts'
+import { dispatcherFor, proxyFor } from './proxy.ts'
 import type { RequestLog } from './request-log.ts'
 import { tlsOf, type TlsFiles } from './tls.ts'
 import { issuerOf, orEnd } from './way.ts'
@@ -39,6 +39,8 @@ export interface ClientOptions extends LoginOptions {
   caBundle?: string | null
   /** TLS settings for this server alone. */
   tls?: TlsFiles
+  /** Whether it follows a server that has moved on its host, as from `http:` to `https:`. */
+  followsMoves?: true
   /** Null: nobody wants one. */
   log?: RequestLog | null
   /** Whether it is the key that is refused, where a status alone does not say so. */
@@ -105,6 +107,8 @@ export class HttpClient {
   /** What is not as it should be, though calls go well; ''. */
   warning = ''
   readonly #options: ClientOptions
+  /** Where requests go: the server, or where it has moved. */
+  #root: string
   #agent: Dispatcher | null = null
   readonly #login: Login
   readonly #retired = new Set<Dispatcher>()
@@ -114,6 +118,7 @@ export class HttpClient {
 
   constructor(options: ClientOptions) {
     this.#options = options
+    this.#root = options.server
     this.#login = new Login(options)
   }
 
@@ -123,11 +128,28 @@ export class HttpClient {
   /** Never throws. */
   async call(request: HttpRequest, signal: AbortSignal | null = null): Promise<WholeAnswer | Failure> {
     const { headers } = this.#login
-    const got = await this.#callOnce(request, signal)
+    const got = await this.#callMoved(request, signal)
     if (this.#options.renew === undefined || !this.#isDenied(got)) return got
     const isRenewed = await this.#login.replace(headers) && signal?.aborted !== true
-    const last = isRenewed ? await this.#callOnce(request, signal) : got
+    const last = isRenewed ? await this.#callMoved(request, signal) : got
     return isAnswer(last) && this.#isDenied(last) ? { ...last, isRenewable: true } : last
+  }
+
+  async #callMoved(request: HttpRequest, signal: AbortSignal | null): Promise<WholeAnswer | Failure> {
+    for (let hops = 0; ; hops++) {
+      const from = this.#root
+      const got = await this.#callOnce(request, signal)
+      if (this.#options.followsMoves !== true) return got
+      const moved = isAnswer(got) ? movedRoot(from, request.path, got) : null
+      // A move may have been temporary.
+      this.#useRoot(isAnswer(got) ? moved ?? this.#root : this.server)
+      if (moved === null || hops === HTTP_REDIRECTS_MAX) return got
+    }
+  }
+
+  #useRoot(root: string): void {
+    if (root !== this.#root && this.#agent !== null) this.#retire(this.#agent)
+    this.#root = root
   }
 
   #isDenied(got: Answer | Failure): boolean {
@@ -229,9 +251,12 @@ export class HttpClient {
   }
 
   #dispatcher(undici: Way['undici']): Dispatcher {
-    const { server, caBundle, tls = {}, gate, env = process.env } = this.#options
-    const own = tlsOf(tls, caBundle, env)
-    const proxyTrust = tls.cert ? tlsOf({ ca: tls.ca ?? null }, caBundle, env) : own
+    const { caBundle, tls = {}, gate, env = process.env } = this.#options
+    const server = this.#root
+    // Loading the CAs takes some time.
+    const needsTls = [server, proxyFor(server, env)?.uri ?? ''].some((url) => /^https:/i.test(url))
+    const own = needsTls ? tlsOf(tls, caBundle, env) : {}
+    const proxyTrust = needsTls && tls.cert ? tlsOf({ ca: tls.ca ?? null }, caBundle, env) : own
     return dispatcherFor(undici, server, env, {
       connect: { timeout: HTTP_CONNECT_MS }, headersTimeout: HTTP_ANSWER_MS, bodyTimeout: HTTP_ANSWER_MS,
     }, own, gate?.watch, proxyTrust)
@@ -244,8 +269,7 @@ export class HttpClient {
     const message = this.#redacted(messageOf(error) || messageOf(errors?.at(-1) ?? code))
     if (!isUntrusted(code)) return { code, message }
     if (monotonicMs() > this.#issuer.until) {
-      const { server, env = process.env } = this.#options
-      const name = await issuerOf(server, env, signal)
+      const name = await issuerOf(this.#root, this.#options.env ?? process.env, signal)
       this.#issuer = { name, until: monotonicMs() + HTTP_ISSUER_AGAIN_MS }
     }
     return { code, message, ...this.#issuer.name === null ? {} : { issuer: this.#issuer.name } }
@@ -264,7 +288,7 @@ export class HttpClient {
 
   async #exchange(request: HttpRequest, way: Way): Promise<WholeAnswer> {
     const { undici, agent, traffic, signal } = way
-    const [{ server }, always] = [this.#options, this.#login.headers]
+    const [server, always] = [this.#root, this.#login.headers]
     const { method, path, upload, download, patienceMs = 0, bytesMax = HTTP_ANSWER_BYTES_MAX } = request
     const headers: Record<string, string> = { 'user-agent': 'rankzero', ...always, ...request.headers }
     let body: string | Uint8Array | Readable | null = request.body ?? null
@@ -294,6 +318,8 @@ export class HttpClient {
     const bytes = isDownload ? await passOn(answer.body, (piece) => download(piece, told), way)
       : await firstOf(answer.body, bytesMax, traffic)
     const raw = bytes.toString()
+    if (isProxyRefusal(answer.statusCode, told) && proxyFor(server, this.#options.env ?? process.env) !== null)
+      throw new Error(`Proxy response (${answer.statusCode}) to a plain HTTP request`)
     return {
       status: answer.statusCode, headers: told, body: this.#withRedactedWords(objectOf(raw)), bytes,
       text: this.#redacted(raw), ...!isDownload && traffic.received > bytesMax && { isCut: true },

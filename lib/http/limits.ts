@@ -39,3 +39,5 @@ export const REQUEST_LOG_FILES = 4
 export const HTTP_SAID_CHARS_MAX = 300
 /** Of what a server says of a request (characters). */
 export const CALL_FIELD_CHARS_MAX = 100
+/** A request follows at most this many redirects. */
+export const HTTP_REDIRECTS_MAX = 3

@@ -1,15 +1,12 @@
 /**
- * Which proxy leads to a server, and whom calls trust.
+ * Which proxy leads to a server.
  *
  * In: a server, the environment. Out: what undici sends its requests by. Invariants: the proxy is the one
  * that `requests` and curl would take; no message has the credentials of a proxy.
  */
-import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { BlockList, isIP, type Socket } from 'node:net'
-import { join } from 'node:path'
-import { rootCertificates, type ConnectionOptions } from 'node:tls'
+import type { ConnectionOptions } from 'node:tls'
 import type { Agent, buildConnector, Dispatcher } from 'undici'
-import { messageOf } from '../base/errors.ts'
 import { PROXY_ADDRESS } from './core-answer.ts'
 
 type Env = Readonly<Record<string, string | undefined>>
@@ -126,23 +123,5 @@ export function dispatcherFor(
   }
   const { secureContext } = proxyTrust
   const proxyTls = secureContext === undefined ? {} : { proxyTls: { secureContext } }
-  // Without a tunnel, a proxy's refusal of a plain HTTP request would look like the server's.
-  const tunnel = { ...proxy, proxyTunnel: true }
-  return new undici.ProxyAgent({ ...options, ...http1, ...tunnel, requestTls: tls, ...proxyTls })
-}
-
-/** The default CAs, and those in these files or directories. @throws when one cannot be read. */
-export function certificatesOf(paths: readonly string[], env: Env): (string | Buffer)[] {
-  const own = paths.flatMap((path) => {
-    try {
-      const isFolder = statSync(path).isDirectory()
-      const files = isFolder ? readdirSync(path).map((name) => join(path, name)) : [path]
-      const extra = [env['NODE_EXTRA_CA_CERTS'] ?? '', ...files.filter((file) => statSync(file).isFile())]
-      return extra.filter((file) => file !== '').map((file) => readFileSync(file))
-    } catch (error) {
-      throw Object.assign(new Error(`cannot read CA certificates from ${path}: ${messageOf(error)}`),
-        { code: 'ERR_TLS_CA_BUNDLE' })
-    }
-  })
-  return [...rootCertificates, ...own]
+  return new undici.ProxyAgent({ ...options, ...http1, ...proxy, requestTls: tls, ...proxyTls })
 }

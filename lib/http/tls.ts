@@ -1,8 +1,8 @@
 /** TLS settings of one connection: extra CAs, a client certificate, or no verification. */
-import { readFileSync } from 'node:fs'
-import { createSecureContext, type ConnectionOptions, type SecureContextOptions } from 'node:tls'
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { createSecureContext, getCACertificates, type ConnectionOptions } from 'node:tls'
 import { messageOf } from '../base/errors.ts'
-import { certificatesOf } from './proxy.ts'
 
 export interface TlsFiles {
   /** PEM file, or directory of them, with CAs to trust in addition to the usual ones. */
@@ -17,6 +17,20 @@ export interface TlsFiles {
 
 /** Code of the errors about a client certificate. Like all `ERR_TLS_*` codes, it means "nothing was sent". */
 const CLIENT_CERT = 'ERR_TLS_CLIENT_CERT'
+
+/** Where Node, Python's `requests`, curl and OpenSSL look for CAs. */
+const CA_VARIABLES = ['NODE_EXTRA_CA_CERTS', 'REQUESTS_CA_BUNDLE', 'CURL_CA_BUNDLE', 'SSL_CERT_FILE']
+
+/** @param path A PEM file, or a directory of them. */
+function certificatesIn(path: string): Buffer[] {
+  try {
+    const files = statSync(path).isDirectory() ? readdirSync(path).map((name) => join(path, name)) : [path]
+    return files.filter((file) => statSync(file).isFile()).map((file) => readFileSync(file))
+  } catch (error) {
+    const message = `cannot read CA certificates from ${path}: ${messageOf(error)}`
+    throw Object.assign(new Error(message), { code: 'ERR_TLS_CA_BUNDLE' })
+  }
+}
 
 /**
  * Options for `tls.connect`. Reads the files on every call, so that a renewed certificate is picked up.
@@ -34,8 +48,10 @@ export function tlsOf(
   if (key && !cert) {
     throw Object.assign(new Error(`the client key ${key} has no client certificate`), { code: CLIENT_CERT })
   }
-  if (paths.length === 0 && !cert) return verify
-  const trust: SecureContextOptions = paths.length === 0 ? {} : { ca: certificatesOf(paths, env) }
+  // These are set for other programs, so a stale one must not stop a delivery that needs none.
+  const shared = CA_VARIABLES.flatMap((name) => env[name] ?? []).filter((path) => existsSync(path))
+  const own = [...new Set([...paths, ...shared])].flatMap(certificatesIn)
+  const trust = { ca: [...new Set([...getCACertificates(), ...getCACertificates('system')]), ...own] }
   if (!cert) return { ...verify, secureContext: createSecureContext(trust) }
   try {
     const identity = { cert: readFileSync(cert), key: readFileSync(key || cert) }

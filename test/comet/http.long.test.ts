@@ -48,9 +48,9 @@ describe('a call', () => {
       if (isOpen) socket.end('HTTP/1.1 503 No\r\n\r\n')
     })
     const [dropsPort, proxyPort] = [await listen(drops), await listen(proxy)]
-    const by = { HTTP_PROXY: `http://127.0.0.1:${proxyPort}`, NO_PROXY: '127.0.0.1' }
+    const by = { HTTPS_PROXY: `http://127.0.0.1:${proxyPort}`, NO_PROXY: '127.0.0.1' }
     Object.assign(process.env, NO_PROXIES, by)
-    const tunnelled = httpOf('http://comet.example')
+    const tunnelled = httpOf('https://comet.example')
     const late = {
       code: 'ETIMEDOUT', message: expect.stringMatching(/^no complete response within \d+ s$/) as string,
     }

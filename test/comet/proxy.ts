@@ -1,7 +1,7 @@
-/** A proxy that wants credentials and leads by CONNECT; a front that speaks TLS by a CA of its own. */
+/** A proxy that wants credentials; a front that speaks TLS by a CA of its own. */
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import { createServer } from 'node:http'
+import { createServer, request as forward } from 'node:http'
 import { connect, type AddressInfo, type Server, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { createServer as createTlsServer } from 'node:tls'
@@ -37,7 +37,14 @@ function both(a: Socket, b: Socket): void {
 export function startProxy(credentials: string): Promise<Middle> {
   const asked: Middle['asked'] = []
   const wanted = `Basic ${Buffer.from(credentials).toString('base64')}`
-  const server = createServer()
+  const server = createServer((incoming, response) => {
+    const { url = '', method, headers: { 'proxy-authorization': given, ...headers } } = incoming
+    asked.push({ target: new URL(url).host, let: given === wanted })
+    if (given !== wanted) return void response.writeHead(407, { 'proxy-authenticate': 'Basic' }).end('No')
+    incoming.pipe(forward(url, { method, headers }, (answer) => {
+      answer.pipe(response.writeHead(answer.statusCode!, answer.headers))
+    }).on('error', () => response.destroy()))
+  })
   server.on('connect', (request, socket: Socket, head: Buffer) => {
     const isLet = request.headers['proxy-authorization'] === wanted
     asked.push({ target: request.url ?? '', let: isLet })

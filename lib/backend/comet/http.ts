@@ -63,6 +63,7 @@ export class Http {
     this.apiKey = options.apiKey
     const { server, renew, connect = (of) => new HttpClient(of) } = options
     this.client = connect({
+      followsMoves: true,
       server, isDenied, ...credentialsOf(options),
       renew: renew && (async () => {
         const fresh = await renew()

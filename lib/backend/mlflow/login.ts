@@ -39,7 +39,7 @@ export function clientOf(server: string, access: MlflowAccess): HttpClient {
   }
   const mayChange = reread !== undefined || (file !== null && existsSync(file))
   const credentials = credentialsOf(server, access, storedAt(file))
-  return connect({ server, tls, ...credentials, renew: mayChange ? renew : undefined })
+  return connect({ server, followsMoves: true, tls, ...credentials, renew: mayChange ? renew : undefined })
 }
 
 /** As in mlflow/utils/rest_utils.py: a user with a password comes before a token. */

@@ -55,7 +55,7 @@ export class Collector {
       this.secrets = [...fresh.secrets, ...this.secrets.slice(0, HTTP_OLD_SECRETS_MAX)]
       return fresh
     }
-    this.client = connect({ server: origin, ...first, tls: options.tls, renew })
+    this.client = connect({ server: origin, followsMoves: true, ...first, tls: options.tls, renew })
   }
 
   open(): Outcome {

@@ -92,6 +92,7 @@ export function clientOf(access: WandbAccess, key: string): HttpClient {
   const basic = Buffer.from(`api:${key}`).toString('base64')
   const secrets = key === '' ? [] : [[basic, 'the key'], [key, 'the key']] as const
   return access.connect({
+    followsMoves: true,
     server: rootOf(access),
     headers: { ...extraHeadersOf(process.env), ...key !== '' && { authorization: `Basic ${basic}` } },
     secrets: [...secrets, ...headerSecretsOf(process.env).map((one) => [one, 'a header value'] as const)],

@@ -202,9 +202,11 @@ export class Sender {
     const { position } = this
     const { mayHaveLines } = position
     const [chunk = []] = position.queue
-    const text = values && objectText(values)
-    const digest = text === null ? position.summary : createHash('sha256').update(text).digest('hex')
-    const summary = digest === position.summary ? null : text
+    // On the server, a line can overwrite the summary, so that comes with the last line, or after it.
+    const text = values && position.queue.length <= 1 ? objectText(values) : null
+    const standing = chunk.length > 0 ? '' : position.summary
+    const digest = text === null ? standing : createHash('sha256').update(text).digest('hex')
+    const summary = digest === standing ? null : text
     if (chunk.length === 0 && summary === null && !isPreempting && !isDue) return
     // Any request but the last one shows the run as running, so its end must be announced again.
     if (chunk.length > 0 || position.ended !== null) {
