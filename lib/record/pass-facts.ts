@@ -7,6 +7,8 @@ export interface PassDeclaration {
   epoch?: number | null
   /** All of its values at one step are kept. */
   keepsRepeats?: true
+  /** Its values are sent with the times of their calls, and also if an earlier launch has sent their step. */
+  isTimed?: true
   labelled?: { metrics: string[]; label: ValueLabel }
 }
 
@@ -21,6 +23,7 @@ export function declarationOf(facts: Fields): PassDeclaration | null {
   return {
     ...(epoch !== undefined && { epoch: Number.isSafeInteger(epoch) ? Number(epoch) : null }),
     ...(keepsRepeats !== undefined && { keepsRepeats: true }),
+    ...(facts['isTimed'] === true && { isTimed: true }),
     ...(label !== undefined && {
       labelled: { metrics: Array.isArray(metrics) ? metrics.map(String) : [], label: labelOf(label) },
     }),

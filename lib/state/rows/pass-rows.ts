@@ -31,6 +31,7 @@ interface Position {
 interface Declared {
   epoch: number | null
   keepsRepeats: boolean
+  isTimed?: true
   /** By metric name. */
   labels: Map<string, ValueLabel>
 }
@@ -44,6 +45,8 @@ interface Call {
   weight: number
   values: number[]
   labels: (ValueLabel | undefined)[]
+  /** By the aggregator's clock, if the process has declared that it counts. */
+  time: number | undefined
 }
 
 /** One rank's part of a closed row. */
@@ -76,6 +79,8 @@ interface Series {
   open: Map<number, Map<number | string, OpenPass>>
   /** By pass. All launches share it, so that a retry sends nothing twice. */
   sent: Map<number, StepSet>
+  /** The steps whose first pass each launch of timed processes has sent. */
+  sentBy?: Map<Launch, StepSet>
   /** Repeats close in order, so the last one stands for all, and their number costs no memory. */
   lastRepeat?: Position & { launch: Launch | null }
   last: { nth: number; pass: number; at: number }
@@ -220,12 +225,17 @@ export class PassRows {
     if (rankOf(call.member).rank <= rankOf(known.member).rank) steps.set(step, call)
   }
 
-  private declare(member: Member, { epoch, keepsRepeats, labelled }: PassDeclaration): void {
+  private declare(member: Member, { epoch, keepsRepeats, isTimed, labelled }: PassDeclaration): void {
     if (epoch === undefined && keepsRepeats === undefined && !this.usesLabels) return
-    const declared = this.declared.get(member) ?? { epoch: null, keepsRepeats: false, labels: new Map() }
+    const declared: Declared = this.declared.get(member) ?? {
+      epoch: null,
+      keepsRepeats: false,
+      labels: new Map(),
+    }
     this.declared.set(member, declared)
     if (epoch !== undefined) declared.epoch = epoch
     declared.keepsRepeats ||= keepsRepeats === true
+    if (isTimed) declared.isTimed = true
     if (labelled === undefined || !this.usesLabels) return
     for (const name of labelled.metrics) declared.labels.set(name, labelled.label)
   }
@@ -251,6 +261,7 @@ export class PassRows {
       weight: group.weights?.[i] ?? NaN,
       values: shape.metrics.map((_, column) => valueAt(group.values, i + group.count * column)),
       labels: shape.metrics.map(({ name }) => declared.labels.get(name)),
+      time: declared.isTimed && Math.round(valueAt(group.times, i) + member.clock.offset),
     }
     const hasRolledBack = this.hasRolledBack(member)
     const firsts: Series[] = []
@@ -267,12 +278,18 @@ export class PassRows {
       const repeat = isRepeat ? last.repeat + Number(this.openRepeats < OPEN_REPEATS_MAX) : 0
       const position = { step, pass, repeat, call }
       series.latest.set(member, position)
+      // A tracker orders the values of one step by their times.
+      if (call.time !== undefined && last?.call.time !== undefined)
+        call.time = Math.max(call.time, last.call.time + Number(step <= last.step))
       const isLate = isSent(metric.family, step)
-      if (isLate) this.noteAmending(metric, step, call)
+      const isRetrained = isLate && isKept && !hasRolledBack && isOfEarlierLaunch(series, position, call)
+      const isOwnPass = isRetrained || (isLate && isUnsent(series, position, member))
+      // An amendment with its label would send the value a second time.
+      if (isLate && !(isOwnPass && call.time !== undefined)) this.noteAmending(metric, step, call)
       if (!isLate) {
         if (pass === 0 && repeat === 0) firsts.push(series)
         else this.add(series, position, call)
-      } else if (isUnsent(series, position, member)) {
+      } else if (isOwnPass) {
         this.late.set(`${metric.id} ${call.seq}`, this.add(series, position, call))
       } else if (last?.step === step && areEqual(last.call, call, metric)) {
         this.late.set(`${metric.id} ${call.seq}`, 'equal')
@@ -327,8 +344,9 @@ export class PassRows {
       const steps = sent.get(pass) ?? new StepSet()
       steps.add(step)
       sent.set(pass, steps)
+      if (pass === 0 && lowest?.time !== undefined) noteSentBy(series, launchOf(lowest.member), step)
     }
-    last.at = Math.max(at, last.at + Number(pass !== last.pass || repeat > 0))
+    last.at = Math.max(at, lowest?.time ?? 0, last.at + Number(pass !== last.pass || repeat > 0))
     last.pass = pass
     return {
       epoch: calls.find((one) => one.epoch !== null)?.epoch ?? null,
@@ -339,7 +357,7 @@ export class PassRows {
         weight: call.weight,
       })),
       nth: ++last.nth,
-      at: last.at,
+      at: lowest?.time ?? last.at,
     }
   }
 }
@@ -376,6 +394,23 @@ function isUnsent({ sent, lastRepeat }: Series, position: Position, member: Memb
   const { step, pass, repeat } = position
   if (!repeat) return pass > 0 && sent.get(pass)?.has(step) !== true
   return lastRepeat?.launch !== member.launch || byPosition(position, lastRepeat) > 0
+}
+
+/** Whether only earlier launches have sent a first value of the step. */
+const isOfEarlierLaunch = ({ sent, sentBy }: Series, { step, pass, repeat }: Position, call: Call): boolean =>
+  call.time !== undefined &&
+  pass + repeat === 0 &&
+  sent.get(0)?.has(step) === true &&
+  sentBy?.get(launchOf(call.member))?.has(step) !== true
+
+function noteSentBy(series: Series, launch: Launch, step: number): void {
+  const byLaunch = (series.sentBy ??= new Map<Launch, StepSet>())
+  if (!byLaunch.has(launch)) {
+    for (const one of byLaunch.keys())
+      if (one.members.every(({ archive }) => archive !== null)) byLaunch.delete(one)
+    byLaunch.set(launch, new StepSet())
+  }
+  byLaunch.get(launch)?.add(step)
 }
 
 const laterOf = ({ family }: Metric, { open }: Series): OpenPass[] =>

@@ -90,7 +90,7 @@ class Records:
                 pending.settle()
             is_short = len(changed) <= LABELLED_NAMES_MAX
             for part in [changed] if is_short else split_names(changed, PAYLOAD_BYTES_MAX // 2, len(changed)):
-                if recorder.payload(Kind.facts, {"cometLabel": {"metrics": part, **label}}):
+                if recorder.payload(Kind.facts, {"cometLabel": {"metrics": part, **label}, "isTimed": True}):
                     declared.update(dict.fromkeys(part, label))
             return True
 
