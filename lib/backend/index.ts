@@ -83,7 +83,10 @@ const TRAITS = {
     keys: ['cometApiKey', 'cometHeaderValue'],
     ofVersions: true, ofAssets: true, ofPoints: true, ofChoices: true,
   },
-  mlflow: { keys: ['mlflowToken', 'mlflowPassword', 'databricksToken'], ofVersions: true, ofAssets: true },
+  mlflow: {
+    keys: ['mlflowToken', 'mlflowPassword', 'databricksToken'],
+    ofVersions: true, ofAssets: true, ofChoices: true,
+  },
   wandb: { keys: ['wandbApiKey'], ofAssets: true, ofChoices: true },
   otlp: { keys: ['otlpHeaders', 'otlpMetricsHeaders', 'otlpLogsHeaders'] },
   kafka: { keys: ['kafkaPassword', 'kafkaToken'], ofEntries: true },

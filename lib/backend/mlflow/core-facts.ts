@@ -8,7 +8,7 @@ import { MLFLOW_PARAM_CHARS_MAX, MLFLOW_TAG_CHARS_MAX } from './limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { missingFiles, NO_MISSING_FILES } from '../core-missing-files.ts'
 import { keyed, type Named } from './core-keys.ts'
-import { textOf } from './core-names.ts'
+import { nameOf, textOf } from './core-names.ts'
 import { OWNER, type Fact } from './core-requests.ts'
 
 export interface Facts {
@@ -44,6 +44,30 @@ export function newsOf(
   const fresh = [...byKey].filter(([key, value]) => known.tags.get(key) !== value)
   return { params, tags: fresh.map(([key, value]) => ({ key, value })) }
 }
+
+/**
+ * MLflow can sort by metrics, but not by tags. Only at the end is it known which names are those of curves.
+ *
+ * @param known The values that the server has, by key.
+ */
+export function summaryMetricsOf(
+  picture: RunStatus, known: ReadonlyMap<string, string>, colons: boolean,
+): { key: string; value: number; timestamp: number; step: 0 }[] {
+  const { status, summary = [], metrics, metricCount, endedAt, updatedAt } = picture
+  const curves = new Set(metrics.map(({ metric }) => nameOf(metric, colons)))
+  const items = (status === null ? [] : summary).flatMap(({ key, value }): Named[] => {
+    if (!Number.isFinite(value)) return []
+    const keys = [key, key.replace(DERIVED, '')].map((one) => nameOf(one, colons))
+    let name = metricCount > metrics.length || keys.some((one) => curves.has(one)) ? `summary/${key}` : key
+    while (curves.has(nameOf(name, colons))) name += '_'
+    return [{ name, identity: key, value: String(value) }]
+  })
+  return [...keyed(items, colons, known)].filter(([key, value]) => known.get(key) !== value)
+    .map(([key, value]) => ({ key, value: Number(value), timestamp: endedAt ?? updatedAt, step: 0 }))
+}
+
+/** The end of the name of a series that the backend derives from a metric. */
+const DERIVED = /\/(min|max|std|coverage|by_step|rank\/\d+|role\/.*)$/
 
 /** By their names in the run. */
 function tagsOf(picture: RunStatus, labels: readonly string[]): Map<string, string> {

@@ -9,10 +9,16 @@ import { choiceOf, type Choice } from './core-experiment.ts'
 
 const FILE = 'mlflow-destination.json'
 
-type State = 'opened' | 'refused'
+/** Where a server has the run. */
+export interface Place {
+  experiment: string
+  run: string
+}
 
 export class Destination {
   readonly choice: Choice
+  readonly #server: string
+  #place: Place | undefined
   readonly #path: string
   #state: string | undefined
 
@@ -24,6 +30,9 @@ export class Destination {
     this.#path = join(dir, FILE)
     const saved = savedAt(this.#path)
     this.#state = saved?.['state']
+    this.#server = place['server'] ?? ''
+    const { server, experiment, run } = saved ?? {}
+    if (server === this.#server && experiment && run) this.#place = { experiment, run }
     const before = choiceOf(saved ?? place)
     // Runs of earlier releases do not record whether they were opened.
     const isFree = place['names'] !== undefined && this.#state !== 'opened'
@@ -31,11 +40,25 @@ export class Destination {
     this.choice = mayChange ? corrected(before, now) : before
   }
 
-  /** Records what the server made of the choice. */
-  settle(state: State): void {
-    if (this.#state === 'opened') return
+  /** Undefined until the run has been opened there. */
+  get place(): Place | undefined {
+    return this.#place
+  }
+
+  /** It was opened by a release that stored no ID. */
+  get isUnlocated(): boolean {
+    return this.#state === 'opened' && this.#place === undefined
+  }
+
+  /** Records what the server made of the choice: it has the run in that place, or has refused it. */
+  settle(outcome: Place | 'refused'): void {
+    const isRefused = outcome === 'refused'
+    if (isRefused ? this.#state === 'opened' : outcome.run === this.#place?.run) return
+    if (!isRefused) this.#place = outcome
+    const state = isRefused ? 'refused' : 'opened'
+    const saved = { ...this.choice, state, server: this.#server, ...this.#place }
     try {
-      writeFileSync(`${this.#path}.new`, `${JSON.stringify({ ...this.choice, state })}\n`)
+      writeFileSync(`${this.#path}.new`, `${JSON.stringify(saved)}\n`)
       renameSync(`${this.#path}.new`, this.#path)
       this.#state = state
     } catch {

@@ -14,21 +14,25 @@ import type { Outcome } from '../port.ts'
 import { findVersion } from '../version-writer.ts'
 import { isAboutNames, withoutColons } from './core-colons.ts'
 import { lookUp, overriddenText } from './core-experiment.ts'
-import { newsOf, statusOf, type Facts } from './core-facts.ts'
+import { newsOf, statusOf, summaryMetricsOf, type Facts } from './core-facts.ts'
 import { dialectOf, isOurs, type Dialect } from './core-dialect.ts'
 import { textOf } from './core-names.ts'
 import {
-  createExperiment, createRun, findRun, isRestCall, logFacts, OWNER, updateRun, type Fact,
+  createExperiment, createRun, findRun, isRestCall, logFacts, logMetrics, OWNER, updateRun, type Fact,
 } from './core-requests.ts'
 import { datasetNameOf, datasetOf, logInputs } from './core-versions.ts'
-import type { Destination } from './destination.ts'
+import type { Destination, Place } from './destination.ts'
 import { LOGIN_REMEDY } from './login.ts'
 import type { Transport } from './transport.ts'
 
 export const SERVER_VARIABLE = 'RANKZERO_MLFLOW_URL'
 
 type Tried = { got: Answer | Failure; outcome: Outcome }
-interface Place { experiment: string; run: string }
+
+interface Located { experiment: string; run: Json }
+
+/** The ID of `Default`. */
+const DEFAULT_EXPERIMENT = '0'
 
 export interface RunOptions {
   /** Tags that the settings say. */
@@ -75,6 +79,8 @@ export class MlflowRun {
   private known: Facts = { params: new Map(), tags: new Map() }
   /** Names of the datasets that the server knows as inputs of the run. */
   private inputs = new Set<unknown>()
+  /** The latest value of each metric, as far as it is known. */
+  private metrics = new Map<string, string>()
   private name = ''
   /** Of the handshake. */
   private readonly steps = new Steps<Tried>()
@@ -166,15 +172,11 @@ export class MlflowRun {
       const message = `no MLflow server is configured: set ${SERVER_VARIABLE}, then run rankzero sync`
       return { is: 'later', stuck: true, message }
     }
-    const experiment = await this.experiment(picture.project)
-    if (typeof experiment !== 'string') return experiment
-    const found = await this.step(findRun(experiment, picture.run), 'runs/search')
-    if (found.outcome.is !== 'done') return found.outcome
-    const before = listOf(bodyOf(found.got)['runs']).find((one) => isOurs(one, picture))
-    const run = before ?? await this.make(experiment, picture)
-    if ('is' in run) return run as Outcome
-    this.destination.settle('opened')
+    const located = await this.locate(picture)
+    if ('is' in located) return located
+    const { experiment, run } = located
     const info = objectOf(run['info'])
+    this.destination.settle({ experiment, run: String(info['run_id']) })
     if (info['lifecycle_stage'] === 'deleted') {
       this.steps.forget()
       return { is: 'later', stuck: true, message: deletedText(String(info['run_id'])) }
@@ -183,6 +185,7 @@ export class MlflowRun {
     this.known = { params: mapOf(data['params']), tags: mapOf(data['tags']) }
     const inputs = listOf(objectOf(run['inputs'])['dataset_inputs'])
     this.inputs = new Set(inputs.map(({ dataset }) => objectOf(dataset)['name']))
+    this.metrics = mapOf(data['metrics'])
     this.name = String(info['run_name'] ?? '')
     const id = String(info['run_id'])
     this.files = String(info['artifact_uri'] ?? '')
@@ -198,6 +201,33 @@ export class MlflowRun {
     this.page = page && choice.workspace !== '' ? `${page}?workspace=${choice.workspace}` : page
     this.warning ||= overriddenText(choice, experiment, picture.project)
     return this.tell(null)
+  }
+
+  /** A run stays in the experiment that it began in, also if that or its project has got another name. */
+  private async locate(picture: RunStatus): Promise<Located | Outcome> {
+    const { place, isUnlocated } = this.destination
+    const stored = place && await this.search(place.experiment, picture)
+    if (stored) return stored
+    const experiment = await this.experiment(picture.project)
+    if (typeof experiment !== 'string') return experiment
+    const found = await this.search(experiment, picture)
+    if (found) return found
+    // Release 0.1.0 could open a run before the script had named its project.
+    const early = isUnlocated && picture.project !== 'default'
+      && await this.search(DEFAULT_EXPERIMENT, picture)
+    const isDenied = early && 'is' in early && (early.is === 'refused' || 'stuck' in early)
+    if (early && !isDenied) return early
+    const run = await this.make(experiment, picture)
+    return 'is' in run ? run as Outcome : { experiment, run }
+  }
+
+  private async search(experiment: string, picture: RunStatus): Promise<Located | Outcome | undefined> {
+    const call = (): Promise<Tried> => this.send(findRun(experiment, picture.run), 'runs/search', null)
+    const { got, outcome } = await this.steps.take(`runs/search ${experiment}`, call)
+    if (outcome.is !== 'done') return outcome
+    const ours = listOf(bodyOf(got)['runs']).filter((one) => isOurs(one, picture))
+    const run = ours.find(({ info }) => objectOf(info)['run_id'] === this.destination.place?.run) ?? ours[0]
+    return run && { experiment, run }
   }
 
   private async experiment(project: string): Promise<string | Outcome> {
@@ -234,7 +264,7 @@ export class MlflowRun {
     const { got, outcome } = await this.step(request, 'runs/create')
     if (outcome.is === 'done') return objectOf(bodyOf(got)['run'])
     // Perhaps it is there now.
-    this.steps.forget('runs/search')
+    this.steps.forget(`runs/search ${experiment}`)
     return outcome
   }
 
@@ -274,6 +304,13 @@ export class MlflowRun {
       this.noteRefusal('tags', some, outcome)
       this.know('tags', some)
     }
+    for (const some of partsOf(summaryMetricsOf(picture, this.metrics, this.colons))) {
+      const request = logMetrics(place.run, JSON.stringify(some).slice(1, -1))
+      const { outcome } = await this.send(request, 'log-batch of summaries', signal)
+      if (isOpen(outcome)) return outcome
+      this.noteRefusal('summaries', some, outcome)
+      for (const { key, value } of some) this.metrics.set(key, String(value))
+    }
     return this.dialect.hasInputs ? this.tellInputs(place.run, picture, signal) : { is: 'done' }
   }
 
@@ -312,7 +349,7 @@ export class MlflowRun {
     return (await this.send(logFacts(run, short, []), 'log-batch of parameters', signal)).outcome
   }
 
-  private noteRefusal(what: string, facts: readonly Fact[], outcome: Outcome): void {
+  private noteRefusal(what: string, facts: readonly Pick<Fact, 'key'>[], outcome: Outcome): void {
     if (outcome.is !== 'refused') return
     const names = textOf(facts.map(({ key }) => key).join(', '), MLFLOW_NAME_CHARS_MAX)
     this.warning = `the server rejected the ${what} ${names}: ${outcome.message}`
