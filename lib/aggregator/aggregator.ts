@@ -117,7 +117,8 @@ class Aggregator {
   readonly #handOver = (): void => {
     const { committer, parts, lifetime, session, election, options } = this.#run
     // No successor would continue the last uploads of a run. They end by themselves if nothing moves.
-    const isUploading = (parts.uploads.interrupt() || election.uploader) && session.closing && !options.closing
+    const hasUploads = parts.uploads.interrupt() || election.uploader
+    const isUploading = hasUploads && session.closing && !options.closing
     if (isUploading && monotonicMs() - (this.#signaledAt ??= monotonicMs()) < SAME_SIGNAL_MS) return
     committer.flush()
     void parts.flush().then(() => lifetime.stop(0))

@@ -7,7 +7,7 @@ import { setSegmentsAside } from '../indexer/staging.ts'
 import { fullDiskIn } from '../ledger/full-disk.ts'
 import { isNetwork, type Ledger } from '../ledger/index.ts'
 import { Lifetime } from './lifetime.ts'
-import type { TrackerChoices } from '../record/destination.ts'
+import { choicesOfNote, type TrackerChoices } from '../record/destination.ts'
 import { Session, type SessionNote } from '../session/index.ts'
 import type { State } from '../state/index.ts'
 import { Committer } from './commit.ts'
@@ -51,7 +51,7 @@ export async function replayRun(options: AggregatorOptions, served: Served): Pro
     () => options.closing,
   )
   let started: Session | null = null
-  const choices = (): TrackerChoices => ({ ...started?.last.choices, cometOff: started?.last.cometOff })
+  const choices = (): TrackerChoices => choicesOfNote(started?.last ?? {})
   const loaded = await loadFor(options, served)
   const { won: election, ...restored } = await restore(options, served, loaded, guard, choices)
   const { state, latest, backends } = restored

@@ -58,7 +58,8 @@ export function outcomeOf(
 /** What became of call `what`, on one line. `variable`: the one that says where the server is. */
 export function callText(got: Answer | Failure, what: string, variable: string): string {
   // The query of a login page may carry a token.
-  const location = isAnswer(got) && got.status < 400 && got.headers['location']?.replace(/[?#].*|[^/]*@/gs, '')
+  const location = isAnswer(got) && got.status < 400
+    && got.headers['location']?.replace(/[?#].*|[^/]*@/gs, '')
   if (location) {
     return `${what}: HTTP ${got.status} redirects to${said(location).slice(1)}; set ${variable} to the `
       + "server's own address"

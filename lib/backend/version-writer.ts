@@ -18,7 +18,7 @@ export interface StoredVersion {
   /** With its present aliases and tags. */
   version: Version
   files: readonly ArtifactFile[]
-  /** It comes before older versions, and again in its turn. What depends on their order must wait for that. */
+  /** It comes before older versions, and again in its turn. What needs their order waits for that. */
   isEarly?: true
 }
 

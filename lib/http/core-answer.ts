@@ -49,14 +49,16 @@ const UNTUNNELED = /^Proxy (?:response|Authentication Required) \((\d+)\)/
 /** A proxy's refusal of a plain request must not count as the server's, which is final. */
 export const isProxyRefusal = (status: number, headers: Answer['headers']): boolean =>
   status >= 400 && status < 500 && status !== 413
-    && (headers['x-squid-error'] !== undefined || /^tinyproxy/.test(headers['server'] ?? '')
+    && (headers['x-squid-error'] !== undefined || headers['server']?.startsWith('tinyproxy') === true
       || /\berror=/.test(headers['proxy-status'] ?? ''))
 
 /**
  * The server's new root, if a redirect only moves it on its host. Credentials go to no other host, and do not
  * leave TLS.
  */
-export function movedRoot(root: string, path: string, { status, headers: { location } }: Answer): string | null {
+export function movedRoot(
+  root: string, path: string, { status, headers: { location } }: Answer,
+): string | null {
   if ((status !== 307 && status !== 308) || location === undefined) return null
   const from = new URL(root + path)
   const to = URL.parse(location, from.href)

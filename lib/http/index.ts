@@ -318,7 +318,8 @@ export class HttpClient {
     const bytes = isDownload ? await passOn(answer.body, (piece) => download(piece, told), way)
       : await firstOf(answer.body, bytesMax, traffic)
     const raw = bytes.toString()
-    if (isProxyRefusal(answer.statusCode, told) && proxyFor(server, this.#options.env ?? process.env) !== null)
+    const { env = process.env } = this.#options
+    if (isProxyRefusal(answer.statusCode, told) && proxyFor(server, env) !== null)
       throw new Error(`Proxy response (${answer.statusCode}) to a plain HTTP request`)
     return {
       status: answer.statusCode, headers: told, body: this.#withRedactedWords(objectOf(raw)), bytes,

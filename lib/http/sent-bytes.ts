@@ -12,8 +12,8 @@ export interface Attempt {
 }
 
 /**
- * An attempt's position is its bytes, plus one for each second that it has awaited the response to all of them.
- * That wait is limited by the request's own timeout.
+ * An attempt's position is its bytes, plus one for each second that it has awaited the response to all of
+ * them. That wait is limited by the request's own timeout.
  */
 export class SentBytes {
   #total = 0

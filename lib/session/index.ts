@@ -12,7 +12,9 @@ import { RankzeroError } from '../base/errors.ts'
 import {
   acquireKey, collision, type Etcd, type Holder, type KeyHold, type KeyRequest,
 } from '../lock/index.ts'
-import { mergeChoices, type TrackerChoices } from '../record/destination.ts'
+import {
+  choicesOfNote, mergeChoices, optOutListsOf, type OptOutLists, type TrackerChoices,
+} from '../record/destination.ts'
 import { checkTransition, type SessionState } from './core-session.ts'
 import type { FinalStatus } from './core-status.ts'
 import { ALIASES_MAX } from './limits.ts'
@@ -29,8 +31,9 @@ export interface SessionNote {
    * Absent in a run that an earlier release began. It stays where it is at the trackers: its Comet key
    * derives from its run key, and its script chooses no destination.
    */
-  choices?: Omit<TrackerChoices, 'cometOff'>
+  choices?: Omit<TrackerChoices, keyof OptOutLists>
   cometOff?: string[]
+  wandbOff?: string[]
   /** Term of the key's lock, 0 for a generated key, which needs none. */
   keyTerm: number
   /** The key came from a flag, the environment or init(), not from us. */
@@ -155,9 +158,10 @@ export class Session {
 
   addChoices(added: TrackerChoices): Promise<void> {
     return this.mutex.runExclusive(async () => {
-      const { choices: known, cometOff, state } = this.note
-      const { cometOff: off, ...destinations } = mergeChoices({ ...known, cometOff }, added)
-      const note = { ...this.note, ...known && { choices: destinations }, ...off && { cometOff: off } }
+      const { choices: known, state } = this.note
+      const { cometOff, wandbOff, ...destinations } = mergeChoices(choicesOfNote(this.note), added)
+      const lists = optOutListsOf({ cometOff, wandbOff })
+      const note = { ...this.note, ...known && { choices: destinations }, ...lists }
       if (state === 'ended' || isDeepStrictEqual(note, this.note)) return
       this.note = note
       await this.options.commit(note)

@@ -4,7 +4,7 @@ import { parseHost } from '../rank/index.ts'
 import type { Bodies, Origin } from '../record/index.ts'
 import type { EndFacts } from '../session/core-ends.ts'
 import type { DrainFacts } from '../session/core-session.ts'
-import { choicesIn, mergeChoices, type TrackerChoices } from '../record/destination.ts'
+import { choicesIn, mergeChoices, optOutListsOf, type TrackerChoices } from '../record/destination.ts'
 import { asksForName } from './membership/archive-summary.ts'
 import { isInherited } from './membership/members.ts'
 import type { State } from './index.ts'
@@ -157,7 +157,7 @@ export function choicesOf({ roster, archives }: State): TrackerChoices {
   const firstJob = archives.all.length === 0 ? opened[0]?.origin.meeting : undefined
   return opened.filter(({ open }) => open?.['choices'] !== undefined).reduce((all, { origin, open }) => {
     const own = choicesIn(open?.['choices'])
-    return mergeChoices(all, origin.meeting === firstJob ? own : { cometOff: own.cometOff })
+    return mergeChoices(all, origin.meeting === firstJob ? own : optOutListsOf(own))
   }, {})
 }
 

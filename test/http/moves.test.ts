@@ -51,7 +51,8 @@ it('follows a move once, with its body and login', async () => {
     response.writeHead(308, { location: `${target}${url}` }).end()
   })
   const client = clientOf(old, { followsMoves: true })
-  for (const _ of [1, 2]) expect(await client.call(POST)).toMatchObject({ text: '/api?a=1 key rows' })
+  const answer = { text: '/api?a=1 key rows' }
+  expect([await client.call(POST), await client.call(POST)]).toMatchObject([answer, answer])
   expect(redirects).toBe(1)
 })
 
@@ -65,7 +66,7 @@ it('keeps the data and names the address if a redirect leaves the host', async (
   })
 })
 
-it("asks a proxy for no tunnel to an http: server, and never takes its refusal for the server's", async () => {
+it("needs no tunnel to an http: server, and never takes a proxy's refusal for the server's", async () => {
   const [server, proxy] = [await echo(), await startProxy('me:pass')]
   onTestFinished(() => proxy.close())
   const through = (url: string) => clientOf(server, { env: { http_proxy: url } }).call(POST)

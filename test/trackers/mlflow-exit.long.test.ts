@@ -1,4 +1,4 @@
-/** Uploads at the end of a job, with default settings, to MLflow's own server behind a slow or broken link. */
+/** Uploads at the end of a job, with default settings, to MLflow's server behind a slow or broken link. */
 import { connect, createServer, type AddressInfo } from 'node:net'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -19,7 +19,10 @@ async function behindLink(bytesPerMs: number, fault?: 'stall' | 'cut') {
   const state = { fault }
   const link = createServer((near) => {
     const far = connect(Number(new URL(server.url).port), '127.0.0.1')
-    const close = (): void => void [near.destroy(), far.destroy()]
+    const close = (): void => {
+      near.destroy()
+      far.destroy()
+    }
     for (const socket of [near, far]) socket.on('error', close).on('close', close)
     onTestFinished(close)
     far.pipe(near)

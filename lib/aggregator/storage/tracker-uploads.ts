@@ -79,7 +79,8 @@ export class TrackerUploads implements Part {
 
   #lineOf(uploads: Uploads): string {
     const { backend, bytes } = uploads
-    return `${fileList(uploads, this.#context.status)} to ${backend.name} (${Math.round(bytes / 1e6)} MB so far)`
+    const files = fileList(uploads, this.#context.status)
+    return `${files} to ${backend.name} (${Math.round(bytes / 1e6)} MB so far)`
   }
 }
 

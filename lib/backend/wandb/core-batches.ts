@@ -25,7 +25,7 @@ export function stepPartOf(n: number, step: number, at: number, items: readonly 
 }
 
 export const packRecords = (parts: readonly Uint8Array[]): Uint8Array =>
-  packed(lastOf(parts), parts.map((part) => part.subarray(8)))
+  packed(lastOf(parts), parts.map((part) => part.subarray(8)).filter(({ length }) => length > 0))
 
 export function packSteps(parts: readonly Uint8Array[], startedAt: number): Uint8Array {
   const steps = new Map<number, Uint8Array[]>()

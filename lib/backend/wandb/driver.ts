@@ -4,9 +4,10 @@ import { ownerOf } from '../core-destination.ts'
 import type { Driver, Tools } from '../driver.ts'
 import { checkLogin, checkWandb } from './check.ts'
 import { isValidEntity } from './core-names.ts'
+import { OptOuts, optOutsOf } from './core-opt-outs.ts'
 import { placeOf, wandbBackend } from './index.ts'
 import { TOKEN_FILE, whyOffline, type WandbAccess } from './login.ts'
-import { storedSetting } from './stored.ts'
+import { settingIn, storedSetting } from './stored.ts'
 
 const wandbAccessOf = ({ keys, settings, connect }: Tools): WandbAccess =>
   ({ key: keys.wandbApiKey, server: serverOf(settings.wandbUrl), connect, recreates: settings.wandbRecreate })
@@ -23,6 +24,8 @@ function serverOf(given: string | null): string | null {
   }
 }
 
+const ownOptOuts = (): string[] => optOutsOf((name) => settingIn(name, process.env))
+
 export const driver: Driver = {
   place({ run, dir, settings, startedAt }) {
     const { tags, rankSeries } = settings
@@ -36,14 +39,17 @@ export const driver: Driver = {
     const canBeLive = whyOffline(process.env) === '' && !process.env[TOKEN_FILE]
     const wandbUpload = canBeLive ? settings.wandbUpload : 'end'
     const chosen = { wandbEntity, wandbProject, wandbUpload, tags, rankSeries }
-    return placeOf(run, settings.wandbDir ?? dir, chosen, startedAt)
+    const off = JSON.stringify(ownOptOuts())
+    return { ...placeOf(run, settings.wandbDir ?? dir, chosen, startedAt), off }
   },
   owner: 'entity',
   open(place, tools, dir) {
     const owner = (): string => ownerOf(place, 'entity', tools.choices?.().wandbEntity)
     // The script names its entity after the backend has opened.
     const current = { ...place, get entity() { return owner() } }
-    return { ...wandbBackend(current, dir, wandbAccessOf(tools)), owner }
+    const off = [...JSON.parse(place['off'] ?? '[]') as string[], ...ownOptOuts()]
+    const optOuts = new OptOuts(() => [...tools.choices?.().wandbOff ?? [], ...off])
+    return { ...wandbBackend(current, dir, wandbAccessOf(tools), optOuts), owner }
   },
   check: (place, project, tools) => checkWandb(place, project, wandbAccessOf(tools)),
   preflight: async (_place, _project, tools) =>

@@ -8,6 +8,7 @@ import type { AssetSink } from '../asset-writer.ts'
 import type { BackendPlace, Outcome, Receipt, StreamAsset } from '../port.ts'
 import { imageJson } from './core-images.ts'
 import { fileRecord, historyRecord, item, MEDIA, OTHER, timesOf } from './core-records.ts'
+import type { OptOuts } from './core-opt-outs.ts'
 import type { WandbRun } from './run.ts'
 
 /** Files that W&B writes there by itself. */
@@ -25,8 +26,10 @@ export class WandbFiles implements AssetSink {
   private readonly place: BackendPlace
   /** Of the store: the directory above that of the run. */
   private readonly parent: string
+  private readonly optOuts: OptOuts
 
-  constructor(run: WandbRun, place: BackendPlace, parent: string) {
+  constructor(run: WandbRun, place: BackendPlace, parent: string, optOuts: OptOuts) {
+    this.optOuts = optOuts
     this.run = run
     this.place = place
     this.parent = parent
@@ -49,6 +52,7 @@ export class WandbFiles implements AssetSink {
     if (content === null) return { is: 'done' }
     const source = contentPath(this.parent, content)
     const path = pathOf(asset)
+    if (this.optOuts.ignores(path) || this.optOuts.ignores(asset.name)) return { is: 'done' }
     const target = join(this.place['dir'] ?? '', 'files', path)
     try {
       await mkdir(dirname(target), { recursive: true })

@@ -16,8 +16,11 @@ import { sha256 } from '../../rank/sha256.ts'
 import { edgesOf } from '../../record/histogram.ts'
 import { AssetWriter } from '../asset-writer.ts'
 import { pointsOf, withdrawnOf, type RankSeries } from '../core-series.ts'
-import type { Backend, BackendPlace, Capabilities, Encoded, StreamCounts, Writer } from '../port.ts'
+import type {
+  Backend, BackendPlace, Capabilities, Encoded, StreamCounts, StreamSystem, StreamText, Writer,
+} from '../port.ts'
 import { packRecords, packSteps, partOf, stepPartOf } from './core-batches.ts'
+import { OptOuts } from './core-opt-outs.ts'
 import { item, outputRecord, rowItem, statsRecord, WITHDRAWN } from './core-records.ts'
 import { WandbFiles } from './files.ts'
 import type { WandbAccess } from './login.ts'
@@ -52,7 +55,9 @@ const CAN: Capabilities = {
 }
 
 /** `runDir`: run directory. */
-export function wandbBackend(place: BackendPlace, runDir: string, access: WandbAccess): Backend {
+export function wandbBackend(
+  place: BackendPlace, runDir: string, access: WandbAccess, optOuts = new OptOuts(() => []),
+): Backend {
   const choice = (place['rankSeries'] ?? 'none') as RankSeries
   const startedAt = Number(place['at'])
   const run = new WandbRun(place, access)
@@ -61,12 +66,12 @@ export function wandbBackend(place: BackendPlace, runDir: string, access: WandbA
   const isLive = place['upload'] === 'live'
   const can = isLive ? { ...CAN, ageMs: WANDB_SEND_MS } : CAN
   const steps = (parts: readonly Uint8Array[]): Uint8Array => packSteps(parts, startedAt)
-  const assets = new AssetWriter(new WandbFiles(run, place, dirname(runDir)), dirname(runDir))
+  const assets = new AssetWriter(new WandbFiles(run, place, dirname(runDir), optOuts), dirname(runDir))
   return {
     name: 'wandb',
     announce() {},
     status(picture) {
-      run.status(picture)
+      run.status(optOuts.status(picture), picture.provenance)
       return true
     },
     use: () => ({
@@ -88,8 +93,9 @@ export function wandbBackend(place: BackendPlace, runDir: string, access: WandbA
       receipt: () => run.receipt('points'),
       end: (status) => run.end(status),
     },
-    texts: writerOf(run, can, 'texts', packRecords, (text) => partOf(text.n, outputRecord(text))),
-    systems: writerOf(run, can, 'systems', packRecords, (sample) => partOf(sample.n, statsRecord(sample))),
+    texts: writerOf(run, can, 'texts', packRecords, partUnless((one) => optOuts.text(one), outputRecord)),
+    systems: writerOf(run, can, 'systems', packRecords,
+      partUnless((one) => optOuts.sample(one), statsRecord)),
     counts: writerOf(run, can, 'counts', steps, histogramPart),
     assets,
     ...isLive && { passed: (frontier) => run.passed(frontier) },
@@ -98,6 +104,14 @@ export function wandbBackend(place: BackendPlace, runDir: string, access: WandbA
     background: () => run.client?.background,
   }
 }
+
+/** An item that is withheld has an empty record. */
+const partUnless = <Item extends StreamText | StreamSystem>(
+  permit: (item: Item) => Item | null, recordOf: (item: Item) => Uint8Array,
+) => (item: Item): Encoded => {
+    const permitted = permit(item)
+    return partOf(item.n, permitted === null ? new Uint8Array() : recordOf(permitted))
+  }
 
 const joined = (...texts: (string | undefined)[]): string => texts.filter(Boolean).join('; ')
 

@@ -54,9 +54,8 @@ export function whyOffline(env: NodeJS.ProcessEnv): string {
 
 /** Which variables of the wandb package are set in vain; '' if none. */
 export function unsupportedText(env: NodeJS.ProcessEnv): string {
-  const names = ['WANDB_IGNORE_GLOBS', 'WANDB_INSECURE_DISABLE_SSL']
-    .filter((name) => !/^(|0|false)$/i.test(env[name] ?? ''))
-  return names.length === 0 ? '' : `live delivery ignores ${names.join(' and ')}`
+  const name = 'WANDB_INSECURE_DISABLE_SSL'
+  return /^(|0|false)$/i.test(env[name] ?? '') ? '' : `live delivery ignores ${name}`
 }
 
 /** `key` is '' for an identity token, which only the wandb package can exchange for access. */

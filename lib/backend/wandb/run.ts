@@ -3,6 +3,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { monotonicMs } from '../../base/clock.ts'
 import { WANDB_LOOK_MS, WANDB_PROVENANCE_MS, WANDB_TELL_MS } from './limits.ts'
+import type { Provenance } from '../../record/provenance.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import type { BackendPlace, Cursor, Frontier, Outcome, Receipt } from '../port.ts'
 import { unpacked } from './core-batches.ts'
@@ -55,6 +56,7 @@ export class WandbRun {
   private readonly upload: Upload
   private delivery: Delivery
   private picture: RunStatus | null = null
+  private provenance: Provenance = {}
   private told = ''
   private readonly toldAxes = new Map<string, string>()
   private toldAt = -Infinity
@@ -119,9 +121,9 @@ export class WandbRun {
   /** The wandb command is looked for once, as soon as the job's Python is known. */
   get problem(): string {
     if (this.follower !== null) return this.follower.problem
-    const made = this.picture?.provenance
-    if (made?.command !== undefined || monotonicMs() - this.createdAt >= WANDB_PROVENANCE_MS) {
-      this.lacksProgram ??= this.offline === '' && programOf(made ?? {}) === null
+    const made = this.provenance
+    if (made.command !== undefined || monotonicMs() - this.createdAt >= WANDB_PROVENANCE_MS) {
+      this.lacksProgram ??= this.offline === '' && programOf(made) === null
     }
     return this.lacksProgram === true ? NO_PROGRAM : ''
   }
@@ -173,7 +175,9 @@ export class WandbRun {
     if (this.delivery.is === 'live' && this.isIntact) this.delivery.follower.passed(frontier)
   }
 
-  status(picture: RunStatus): void {
+  /** @param provenance Also what W&B may not see, to find the wandb command. */
+  status(picture: RunStatus, provenance: Provenance = {}): void {
+    this.provenance = provenance
     const isFirst = this.picture === null
     this.picture = picture
     this.follower?.status(picture)
@@ -235,7 +239,7 @@ export class WandbRun {
 
   /** Our requests have never met the real service, so the official upload is the safety net. */
   private switchToEnd(refusal: string): void {
-    if (programOf(this.picture?.provenance ?? {}) === null) return
+    if (programOf(this.provenance) === null) return
     const warning = `W&B refused live delivery (${refusal}), so wandb sync uploads the run when it ends`
     try {
       // In this order, because a position without the note is recovered from the server.
@@ -260,7 +264,7 @@ export class WandbRun {
     if (obstacle !== null) return obstacle
     const closed = await this.finish(picture, status)
     if (closed.is !== 'done') return closed
-    if (this.offline === '') return upload.send(picture.provenance ?? {})
+    if (this.offline === '') return upload.send(this.provenance)
     this.notUploaded = `the run was not uploaded, because ${this.offline}; upload it with: ${upload.command}`
     return closed
   }

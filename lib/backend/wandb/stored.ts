@@ -29,7 +29,7 @@ function textOf(path: string): string {
 }
 
 /** From the settings file of the working directory, or else that of the user; '' if neither has it. */
-export function storedSetting(name: 'base_url' | 'entity' | 'project' | 'mode', env: Env): string {
+export function storedSetting(name: string, env: Env): string {
   const root = pathIn(env, env['WANDB_DIR'] || '.')
   const folders = [
     join(root, existsSync(join(root, '.wandb')) ? '.wandb' : 'wandb'),
@@ -39,6 +39,12 @@ export function storedSetting(name: 'base_url' | 'entity' | 'project' | 'mode', 
     optionOf(parseIni(textOf(join(folder, 'settings'))), 'default', name),
   )
   return values.find(Boolean) ?? ''
+}
+
+/** From its variable, which for `x_name` can also be `WANDB__NAME`, or else from a settings file. */
+export function settingIn(name: string, env: Env): string {
+  const variables = [name, name.replace(/^x_/, '_')].map((one) => env[`WANDB_${one.toUpperCase()}`])
+  return variables.find(Boolean) ?? storedSetting(name, env)
 }
 
 /** The password for `machine`, which includes the port if the server's URL has one; '' if there is none. */

@@ -32,11 +32,11 @@ import { omissionsAt } from '../../query/status/omissions.ts'
 import { LedgerStatus } from '../../query/status/status-of-ledger.ts'
 import { readSurvivingRows } from '../../query/streams/surviving-rows.ts'
 import type { FoundRun } from '../../reader/find-run.ts'
+import { choicesOfNote } from '../../record/destination.ts'
 import type { Omission } from '../../record/omissions.ts'
 import { redactDocument } from '../../record/redaction.ts'
 import { runIdOf } from '../../record/run-id.ts'
 import type { RunStatus } from '../../record/run-status.ts'
-import type { SessionNote } from '../../session/index.ts'
 import { applyNote, type OutboxNote } from '../../state/accounting/delivered.ts'
 import type { State } from '../../state/index.ts'
 import { commandSources } from '../options/sources.ts'
@@ -142,7 +142,6 @@ async function open(
   const sources = commandSources()
   const defaults = { deferred: JSON.stringify({ [`${name}Dir`]: files }) }
   const settings = withDeferred(name, lazySettings(sources.env, sources.layers), defaults)
-  const { choices, cometOff } = state.session as Partial<SessionNote>
   const keys = await resolveKeys(sources, keysOf([name]))
   const means = {
     run,
@@ -151,7 +150,7 @@ async function open(
     settings,
     keys,
     debug: false,
-    choices: () => ({ ...choices, cometOff }),
+    choices: () => choicesOfNote(state.session),
   }
   const { backends, chosen } = openBackends(
     await loadDrivers([name]),

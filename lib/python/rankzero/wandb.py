@@ -16,7 +16,7 @@ from typing import Any, Optional
 
 from ._compat.destinations import owner_of
 from ._compat.shims import missing, say_once
-from ._compat.wandb.config import with_files
+from ._compat.wandb.config import selected, with_files
 from ._compat.wandb.files import Artifact, Files
 from ._compat.wandb.identity import entity_of, setting_of
 from ._compat.wandb.media_types import Audio, Histogram, Html, Image, Object3D, Plotly, Table, Video
@@ -192,6 +192,9 @@ class Run(Files):
     ) -> None:
         self._session.alert(title, text, level, wait_duration)
 
+    def log_event(self, name: str, message: str | None = None, **options: Any) -> None:
+        self._session.log_event(name, message, **options)
+
     def watch(self, *_: Any, **__: Any) -> None:
         say_once("wandb", "watch", "gradients are not recorded: install wandb and use --take wandb")
 
@@ -292,8 +295,8 @@ def init(
         return _unfinished[-1]
     given = dict(
         more, entity=entity, project=project, dir=dir, id=id, name=name, notes=notes, tags=tags,
-        config=with_files(config), group=group, mode=mode, settings=settings, resume=resume,
-        resume_from=resume_from, fork_from=fork_from,
+        config=selected(with_files(config), more), group=group, mode=mode, settings=settings,
+        resume=resume, resume_from=resume_from, fork_from=fork_from,
     )
     started = Run(Session.open(given, _is_mirror), given)
     _unfinished.append(started)

@@ -38,6 +38,6 @@ def warn_if_ignored(run: Any, tracker: str, choices: Mapping[str, Any]) -> None:
         return
     recorded = opened.get("choices", {})
     if any(recorded.get(name) != value for name, value in choices.items()):
-        what = "entity is" if tracker == "wandb" else "workspace and log_* switches are"
+        what = "entity and opt-outs are" if tracker == "wandb" else "workspace and log_* switches are"
         why = "the run was already active, so the script's %s ignored. Start this tracker first" % what
         say_once(tracker, "destination", why)

@@ -213,7 +213,8 @@ def _store(key: str, stored: Mapping[str, Any]) -> None:
     draft = os.path.join(folder, "." + os.urandom(8).hex())
     with suppress(OSError):  # The first agent reports it.
         os.makedirs(folder, exist_ok=True)
-        with open(draft, "w", encoding="utf-8") as file:
+        # Trials need their real parameters, which may hold secrets.
+        with open(os.open(draft, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="utf-8") as file:
             json.dump(stored, file)
         os.replace(draft, os.path.join(folder, "sweep.json"))
     _in_bucket(os.path.join(folder, "sweep.json"))

@@ -68,6 +68,15 @@ def with_files(config: Any) -> Any:
     return {**_read(DEFAULTS), **Config(config, lambda _: None)}
 
 
+def selected(config: Any, options: Mapping[str, Any]) -> Any:
+    """Applies `config_include_keys` and `config_exclude_keys` of the `options` of `wandb.init()`."""
+    include, exclude = options.get("config_include_keys"), options.get("config_exclude_keys") or ()
+    if not include and not exclude:
+        return config
+    values = Config(config, lambda _: None)
+    return {name: values[name] for name in values if name not in exclude and (not include or name in include)}
+
+
 def _read(path: str) -> dict[str, Any]:
     try:
         with open(path, "rb") as file:

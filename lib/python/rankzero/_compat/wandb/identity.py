@@ -19,6 +19,7 @@ from ..._rank.detect import parse_owner
 from ..._rank.owner import with_mark
 from ..._rank.select_run import RESUMING
 from .names import Error, util
+from .opt_outs import opt_outs_of
 from .stored_settings import stored_setting
 
 MODES = {True: "auto", "true": "auto", "1": "auto", False: None, "false": None, "0": None, "": None}
@@ -53,8 +54,8 @@ def entity_of(given: Mapping[str, Any]) -> str | None:
 
 def choices_of(given: Mapping[str, Any]) -> dict[str, Any]:
     """See `TrackerChoices` in lib/record/destination.ts."""
-    entity = entity_of(given)
-    return {"wandbEntity": entity} if entity else {}
+    choices = {"wandbEntity": entity_of(given), "wandbOff": opt_outs_of(given.get("settings"))}
+    return {name: value for name, value in choices.items() if value}
 
 
 def target_of(given: Mapping[str, Any], settings: Any, env: Mapping[str, str]) -> Target:

@@ -17,7 +17,7 @@ class Error(Exception):
 
 
 class Settings:
-    """`mode`, `x_label`, `x_primary` and those that name a run count; the others have no meaning here."""
+    """Those that name a run or withhold data count, and `mode`, `x_label` and `x_primary`."""
 
     def __init__(self, **given: Any) -> None:
         self.__dict__.update(given)

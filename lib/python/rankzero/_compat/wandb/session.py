@@ -197,6 +197,18 @@ class Session:
         # Most trackers get no alerts, and only this line has the text of each rank.
         self.run.text("%s: %s" % (title, text))
 
+    def log_event(
+        self,
+        name: str,
+        message: str | None = None,
+        level: str = "info",
+        attributes: Any = None,
+        at: Any = None,
+    ) -> None:
+        """Stores the event as a line of text. The arguments are those of wandb's `run.log_event()`."""
+        details = (message, attributes and dict(attributes), at and "at %s" % at)
+        self.run.text(" ".join(["event %s (%s)" % (name, level), *(str(one) for one in details if one)]))
+
     def finish(self, exit_code: int | None = None, error: BaseException | None = None) -> None:
         """Ends the run, as failed if there is an `error` or a nonzero `exit_code`. Idempotent."""
         if self._is_finished:

@@ -49,7 +49,9 @@ def install(is_beside: bool) -> None:
     for name, method in RUN_CALLBACKS.items():
         wrap(run, name, partial(_forward, method, is_beside))
     # It is where wandb validates the arguments.
-    wrap(run, "alert", _alert)
+    wrap(run, "alert", partial(_after, "alert"))
+    if hasattr(run, "log_event"):
+        wrap(run, "log_event", partial(_after, "event"))
     wrap(run, "__exit__", _exit)
     wrap(run, "__getstate__", _pickle)
     wrap(run, "_atexit_cleanup", partial(_finish, is_beside))
@@ -122,11 +124,11 @@ def _forward(
     return original(run, *args, **kwargs) if is_beside else answer
 
 
-def _alert(original: Callable[..., Any], run: Any, /, *args: Any, **kwargs: Any) -> None:
+def _after(method: str, original: Callable[..., Any], run: Any, /, *args: Any, **kwargs: Any) -> None:
     original(run, *args, **kwargs)
     recorder = recorder_of(run)
     if recorder is not None:
-        guarded("alert()", recorder.alert, *args, **kwargs)
+        guarded("%s()" % method, getattr(recorder, method), *args, **kwargs)
 
 
 def _exit(original: Callable[..., Any], run: Any, kind: Any, error: Any, traceback: Any) -> Any:

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Any, Optional
 
 from ...._logger.marks import CountedStep
-from .. import artifacts, media
+from .. import artifacts, media, opt_outs
 from ..files import SavedFiles
 from ..session import Session
 from .patching import find
@@ -49,7 +49,10 @@ def options_of(settings: Any, *given: Any) -> dict[str, Any]:
         "resume": settings.resume,
         "resume_from": moment(settings.resume_from),
         "fork_from": moment(settings.fork_from),
-        "settings": {"x_label": explicit("x_label"), "x_primary": getattr(settings, "x_primary", None)},
+        "settings": {
+            "x_label": explicit("x_label"),
+            **{name: getattr(settings, name, None) for name in ("x_primary", *opt_outs.NAMES)},
+        },
     }
 
 
@@ -106,6 +109,9 @@ class Recorder:
 
     def alert(self, title: str, text: str, level: Any = None, wait_duration: Any = None) -> None:
         self.session.alert(title, text, getattr(level, "value", level), wait_duration)
+
+    def event(self, *args: Any, **options: Any) -> None:
+        self.session.log_event(*args, **options)
 
     def save(self, glob_str: Any, *args: Any, **options: Any) -> Any:
         pattern = glob_str.decode("utf-8") if isinstance(glob_str, bytes) else glob_str
