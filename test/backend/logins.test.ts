@@ -50,7 +50,16 @@ async function serve(answer: (seen: Seen) => number | [number, object]) {
   return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, seen }
 }
 
-const PICTURE = { run: 'r', key: 'k', name: 'n', project: 'p', params: [], failed: [], status: null }
+const PICTURE = {
+  run: 'r',
+  key: 'k',
+  name: 'n',
+  project: 'p',
+  params: [],
+  failed: [],
+  backends: [],
+  status: null,
+}
 
 /** The backend as the aggregator opens it. `references`: secret references, as in a configuration file. */
 async function opened(name: string, variables: Env, references: object = {}, earlier?: BackendPlace) {

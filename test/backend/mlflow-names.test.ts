@@ -79,7 +79,7 @@ describe('parameters and tags', () => {
   function told(...pictures: object[]) {
     const known = { params: new Map<string, string>(), tags: new Map<string, string>() }
     for (const own of pictures) {
-      const picture = { params: [], failed: [], ...own } as unknown as RunStatus
+      const picture = { params: [], failed: [], backends: [], ...own } as unknown as RunStatus
       const news = newsOf(picture, [], known, true)
       for (const kind of ['params', 'tags'] as const) {
         for (const { key, value } of news[kind]) known[kind].set(key, value)

@@ -21,7 +21,14 @@ async function writerOf(serverMs: number[]) {
   const connect = () => ({ server, call }) as unknown as HttpClient
   const access = { token: none, password: none, databricks: none, user: null, connect }
   const backend = mlflowBackend({ server }, dir, access)
-  backend.status({ run: 'r1', dir, project: 'p', params: [], failed: [] } as unknown as RunStatus)
+  backend.status({
+    run: 'r1',
+    dir,
+    project: 'p',
+    params: [],
+    failed: [],
+    backends: [],
+  } as unknown as RunStatus)
   const writer = backend.rows!
   await writer.open(null)
   const write = async (): Promise<string> =>

@@ -36,7 +36,9 @@ async function sendTo({ server, root }: typeof GITLAB): Promise<{ outcome: Outco
     client: { python: '/no/python', auth: null, awsSigv4: false, isDatabricks: false },
     connect: () => ({ server, call }) as unknown as HttpClient,
   })
-  const picture = { run: 'r1', dir, project: 'p', params: [], failed: [], artifacts: { used: ['net:1'] } }
+  const picture = {
+    run: 'r1', dir, project: 'p', params: [], failed: [], backends: [], artifacts: { used: ['net:1'] },
+  }
   backend.status(picture as unknown as RunStatus)
   const writer = backend.versions!
   await writer.open(null)

@@ -54,8 +54,9 @@ export function summaryMetricsOf(
   picture: RunStatus, known: ReadonlyMap<string, string>, colons: boolean,
 ): { key: string; value: number; timestamp: number; step: 0 }[] {
   const { status, summary = [], metrics, metricCount, endedAt, updatedAt } = picture
+  if (status === null || summary.length === 0) return []
   const curves = new Set(metrics.map(({ metric }) => nameOf(metric, colons)))
-  const items = (status === null ? [] : summary).flatMap(({ key, value }): Named[] => {
+  const items = summary.flatMap(({ key, value }): Named[] => {
     if (!Number.isFinite(value)) return []
     const keys = [key, key.replace(DERIVED, '')].map((one) => nameOf(one, colons))
     let name = metricCount > metrics.length || keys.some((one) => curves.has(one)) ? `summary/${key}` : key
