@@ -43,7 +43,8 @@ export function openBackends(
     checkSettingsOf(name, means.settings)
     const settings = isPlaced ? means.settings : withDeferred(name, means.settings, earlier)
     const placed = { run, dir, settings, startedAt: means.startedAt }
-    const place = isPlaced ? corrected(name, driver, earlier, placed) : driver.place(placed)
+    const place = isPlaced ? corrected(name, driver, earlier, placed)
+      : { ...driver.place(placed), ...addedAtOf(dir) }
     // Events and files in a bucket go by the run's own name, whoever has its key.
     const isKeyless = isOfEvents(name) || takesFilesOnly(name)
     const connect = connectBy(settings, log, isKeyless ? null : gate)
@@ -64,6 +65,12 @@ export function openBackends(
     }
   })
   return { backends, chosen }
+}
+
+/** See `Capabilities`. A run without rewinds and restarts is spared the second reading. */
+function addedAtOf(dir: string): BackendPlace {
+  const { rewinds, launches, ledger } = readStatus(dir) ?? {}
+  return (rewinds ?? launches) === undefined || !ledger ? {} : { addedAt: `${ledger.entries}` }
 }
 
 function corrected(name: string, driver: Driver, stored: BackendPlace, run: PlacedRun): BackendPlace {

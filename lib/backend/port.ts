@@ -328,6 +328,8 @@ export interface Capabilities {
   sendMs?: number
   /** It keeps several values of a step, so each pass under a drop-in is a row of its own. */
   passes?: boolean
+  /** The ledger position at which a stored run got this backend. What was abandoned by then is omitted. */
+  addedAt?: number
   /** It can use the values of single ranks. */
   ranks?: boolean
   /** Of entries: a run is divided into so many, by metric; absent: it stays whole. */

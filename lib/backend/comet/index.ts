@@ -171,7 +171,7 @@ function rowWriter(
   const choice = rankSeriesOf(place)
   return {
     can: { ...can(rates.metric, COMET_METRICS_BATCH), amends: true, eager: true, ranks: choice !== 'none',
-      passes: true, pointsMax: pointsMaxOf(place) },
+      passes: true, pointsMax: pointsMaxOf(place), addedAt: Number(place['addedAt'] ?? 0) },
     encode: (row) => encoded(metricsOf(row, choice), row.row.value !== null),
     pack: (parts) => encoder.encode(metricsBody(experiment().key, textsOf(parts))),
     open: () => experiment().open('row'),

@@ -11,7 +11,7 @@ import { HTTP_CALL_MS, HTTP_ISSUER_MS } from '../../http/limits.ts'
 import { MLFLOW_AGE_MS, MLFLOW_BATCH_BYTES, MLFLOW_REPEAT_PATIENCE_MS } from './limits.ts'
 import { AssetWriter } from '../asset-writer.ts'
 import { encoded, onIntegerSteps, pointsOf, type Point, type RankSeries } from '../core-series.ts'
-import type { Backend, BackendPlace, Capabilities, Encoded, Writer } from '../port.ts'
+import type { Backend, BackendPlace, Capabilities, Encoded, StreamRow, Writer } from '../port.ts'
 import { withReceipt } from '../receipt.ts'
 import { VersionWriter } from '../version-writer.ts'
 import { Job } from './client/job.ts'
@@ -58,6 +58,13 @@ export function mlflowBackend(
     // `timestamp`: ms since the epoch; a part of what makes a metric one, so always the same.
     return taken.map(([key, value]) => ({ key, value, timestamp, step }))
   }
+  const rows = metricWriter<StreamRow>(run, place['passes'] !== undefined, (streamed) => {
+    const placed = onIntegerSteps(streamed)
+    const { row, at } = placed
+    const points = pointsOf(placed, choice).map(([name, value]): Point => [keys.keyOf(name, placed), value])
+    if (points[0] !== undefined) run.reach(points[0][0], row.step)
+    return encoded(metricsOf(points, row.step, at), row.value !== null)
+  })
   return {
     name: 'mlflow',
     domain,
@@ -69,18 +76,13 @@ export function mlflowBackend(
     },
     use() {
       const { fault, page } = run
-      const warning = [assets.warning, stores.warning, client.warning, run.warning, odd]
+      const warning = [assets.warning, stores.warning, client.warning, run.warning, run.staleText, odd]
         .filter(Boolean).join('; ')
       return { fault, warning, calls: client.calls.view(), link: page }
     },
     rows: {
-      ...metricWriter(run, place['passes'] !== undefined, (streamed) => {
-        const placed = onIntegerSteps(streamed)
-        const { row, at } = placed
-        const points = pointsOf(placed, choice)
-          .map(([name, value]): Point => [keys.keyOf(name, placed), value])
-        return encoded(metricsOf(points, row.step, at), row.value !== null)
-      }),
+      ...rows,
+      can: { ...rows.can, addedAt: Number(place['addedAt'] ?? 0) },
       end: (status, signal) => run.end(status, signal),
     },
     systems: metricWriter(run, false, ({ host, time, step, values }) => {

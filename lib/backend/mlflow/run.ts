@@ -20,6 +20,7 @@ import { textOf } from './core-names.ts'
 import {
   createExperiment, createRun, findRun, isRestCall, logFacts, logMetrics, OWNER, updateRun, type Fact,
 } from './core-requests.ts'
+import { staleMetricsOf, staleText } from './core-stale-metrics.ts'
 import { datasetNameOf, datasetOf, logInputs } from './core-versions.ts'
 import type { Destination, Place } from './destination.ts'
 import { LOGIN_REMEDY } from './login.ts'
@@ -59,6 +60,8 @@ export class MlflowRun {
   fault = ''
   /** What the server has refused for good; ''. */
   warning = ''
+  /** Says that the server shows abandoned values as the latest; ''. */
+  staleText = ''
   /** Where people see it; null: not known yet. */
   page: string | null = null
   /** Where it has its files, as the server names it. */
@@ -81,6 +84,8 @@ export class MlflowRun {
   private inputs = new Set<unknown>()
   /** The latest value of each metric, as far as it is known. */
   private metrics = new Map<string, string>()
+  /** The highest step of each metric that the server has, or is about to get. */
+  private readonly highest = new Map<string, number>()
   private name = ''
   /** Of the handshake. */
   private readonly steps = new Steps<Tried>()
@@ -108,6 +113,10 @@ export class MlflowRun {
     this.picture = picture
     if (this.place === null || this.telling !== null) return
     if (monotonicMs() - this.toldAt >= MLFLOW_TELL_MS) void this.tell(null)
+  }
+
+  reach(key: string, step: number): void {
+    this.highest.set(key, Math.max(step, this.highest.get(key) ?? step))
   }
 
   async open(): Promise<Outcome> {
@@ -186,6 +195,7 @@ export class MlflowRun {
     const inputs = listOf(objectOf(run['inputs'])['dataset_inputs'])
     this.inputs = new Set(inputs.map(({ dataset }) => objectOf(dataset)['name']))
     this.metrics = mapOf(data['metrics'])
+    for (const { key, step } of listOf(data['metrics'])) this.reach(String(key), Number(step ?? 0))
     this.name = String(info['run_name'] ?? '')
     const id = String(info['run_id'])
     this.files = String(info['artifact_uri'] ?? '')
@@ -298,7 +308,9 @@ export class MlflowRun {
       if (isOpen(outcome)) return outcome
       this.noteRefusal('parameters', some, outcome)
     }
-    for (const some of partsOf(tags)) {
+    const stale = staleMetricsOf(picture, this.highest, this.known.tags, this.colons)
+    this.staleText = staleText(stale.keys, picture.run)
+    for (const some of partsOf([...tags, ...stale.tags])) {
       const { outcome } = await this.send(logFacts(place.run, [], some), 'log-batch of tags', signal)
       if (isOpen(outcome)) return outcome
       this.noteRefusal('tags', some, outcome)

@@ -5,7 +5,7 @@ import { EXIT, RankzeroError } from '../../base/errors.ts'
 import { count, plural, say } from '../../base/terminal.ts'
 import { readEndpoint, readStatus } from '../../ledger/run-directory.ts'
 import { lockDirsOf, readBegun } from '../../lock/meeting.ts'
-import { printableAll } from '../../base/printable.ts'
+import { printable, printableAll } from '../../base/printable.ts'
 import { backendReport } from '../../record/omissions.ts'
 import { ownCli } from '../../daemon/spawn.ts'
 import { mustAnswer } from '../../base/disk-guard.ts'
@@ -123,7 +123,9 @@ async function sync(names: string[], flags: Flags, exit: Exit): Promise<void> {
     }
     for (const part of [left, ...others]) brought.add(nameOf(part))
     process.stdout.write(flags.json === true ? `${JSON.stringify(one)}\n` : line(printableAll(one)))
-    if (one.dir !== null) backendReport(readStatus(one.dir)?.backends).forEach(say)
+    const { backends: all = [] } = (one.dir === null ? null : readStatus(one.dir)) ?? {}
+    for (const { name, link } of all) if (link && backends.includes(name)) say(printable(`${name}: ${link}`))
+    backendReport(all).forEach(say)
     if (one.remedy !== undefined) say(`to do: ${one.remedy}`)
     const isWhole = one.pending === 0 && one.state === 'ended' && one.error === undefined
     if (!wasAdded(one, backends) || (one.state !== 'live' && !isWhole)) exit(EXIT.pending)

@@ -10,6 +10,7 @@
 import type { SeriesRow } from '../../backend/core-series.ts'
 import type { Capabilities, StreamRow } from '../../backend/port.ts'
 import type { Ledger } from '../../ledger/index.ts'
+import { upTo } from '../../ledger/prefix.ts'
 import { EXPORT_BYTES_MAX } from '../limits.ts'
 import { expectedOf } from '../../state/rows/expected.ts'
 import type { State } from '../../state/index.ts'
@@ -19,6 +20,7 @@ import type { Sample } from '../../state/rows/reduce.ts'
 import { inParts, type Group, type TakeRows } from '../../state/rows/row-stream.ts'
 import { rowOf } from '../../state/rows/row.ts'
 import { readAmendedX } from './amended-x.ts'
+import { AbandonedRows } from './core-abandoned-rows.ts'
 import { Places, type RowCursor } from './core-places.ts'
 import {
   CLOSED, deferredRow, laterPass, more, passFields, placeFields, unreadRepeats, type Deferred,
@@ -102,8 +104,22 @@ export function* readRows(
 }
 
 /** The rows as a backend with these capabilities gets them. */
-export const readRowsFor = (ledger: Ledger, from: number, can?: Capabilities): Generator<Read, never> =>
-  readRows(ledger, from, can?.ranks, undefined, undefined, can?.passes, can?.ascends)
+export function* readRowsFor(ledger: Ledger, from: number, can?: Capabilities): Generator<Read, never> {
+  const { ranks, passes, ascends, addedAt = 0 } = can ?? {}
+  const rows = readRows(ledger, from, ranks, undefined, undefined, passes, ascends)
+  if (addedAt === 0) return yield* rows
+  const abandoned = new AbandonedRows()
+  const onRewind = (rewind: StreamRewind): void => abandoned.seeRewind(rewind)
+  for (const read of readRows(upTo(ledger, addedAt), from, false, undefined, onRewind, passes)) {
+    if (read === 'idle') break
+    if (read === 'busy') yield read
+    else abandoned.see(read)
+  }
+  for (;;) {
+    const read = rows.next().value
+    yield typeof read === 'string' ? read : abandoned.filter(read)
+  }
+}
 
 /** Separates later passes, which have their values, from amendments, which are read from the ledger. */
 function* stretchesOf(groups: readonly Deferred[], passes: boolean): Iterable<Deferred[]> {
