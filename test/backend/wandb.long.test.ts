@@ -88,7 +88,9 @@ it('drops the statistics of several ranks from steps that one rank logs again', 
     ['--backend', 'wandb', '--nproc', ranks, '--', process.execPath, TRAINER]
   expect((await place.run(['run', ...train('2')], { T_STEPS: '8' })).code).toBe(0)
   expect((await place.run(['run', '--resume', 'latest', ...train('1')], { T_STEPS: '4' })).code).toBe(0)
-  const { history } = expectWhole(place)
+  // W&B keeps the steps that the second launch has abandoned.
+  const { history } = readWandb(wandbDirOf(place))
+  expect(history.map(({ _step }) => _step)).toEqual([0, 1, 2, 3, 4, 5, 6, 7])
   const spread = history.map((line) => Object.keys(line).some((key) => key.endsWith('/min')))
   expect(spread).toEqual([false, false, false, false, true, true, true, true])
 })

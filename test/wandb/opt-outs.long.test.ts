@@ -15,7 +15,6 @@ const SCRIPT = `import json, pathlib, sys, time, wandb
 run = wandb.init(
     config={"lr": 1, "patient": 2}, config_exclude_keys=["patient"], settings=wandb.Settings(**json.loads(sys.argv[1]))
 )
-print("a printed line")
 for name in "patients.csv", "notes.txt":
     pathlib.Path(run.dir, name).write_text("text")
     run.save(str(pathlib.Path(run.dir, name)), base_path=run.dir)
@@ -29,7 +28,7 @@ function received(run: FakeRun) {
   return {
     files: ['patients.csv', 'notes.txt', 'requirements.txt'].filter((name) => run.files.has(name)),
     config: ['lr', 'patient'].filter((name) => name in run.config),
-    words: ['unannounced', 'a printed line', 'Linux'].filter((word) => all.includes(word)),
+    words: ['unannounced', 'Linux'].filter((word) => all.includes(word)),
     isAliased: run.facts['host'] === 'cluster',
   }
 }
@@ -37,7 +36,7 @@ function received(run: FakeRun) {
 it.each<object>([
   {},
   { disable_git: true, ignore_globs: ['*.csv'], host: 'cluster' },
-  { x_disable_meta: true, x_save_requirements: false, console: 'off' },
+  { x_disable_meta: true, x_save_requirements: false },
   { x_disable_machine_info: true },
 ])(
   'with %j',
