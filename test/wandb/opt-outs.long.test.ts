@@ -12,9 +12,8 @@ beforeAll(async () => {
 })
 
 const SCRIPT = `import json, pathlib, sys, time, wandb
-run = wandb.init(
-    config={"lr": 1, "patient": 2}, config_exclude_keys=["patient"], settings=wandb.Settings(**json.loads(sys.argv[1]))
-)
+settings = wandb.Settings(**json.loads(sys.argv[1]))
+run = wandb.init(config={"lr": 1, "patient": 2}, config_exclude_keys=["patient"], settings=settings)
 for name in "patients.csv", "notes.txt":
     pathlib.Path(run.dir, name).write_text("text")
     run.save(str(pathlib.Path(run.dir, name)), base_path=run.dir)

@@ -11,7 +11,9 @@ import { HTTP_CALL_MS, HTTP_ISSUER_MS } from '../../http/limits.ts'
 import { MLFLOW_AGE_MS, MLFLOW_BATCH_BYTES, MLFLOW_REPEAT_PATIENCE_MS } from './limits.ts'
 import { AssetWriter } from '../asset-writer.ts'
 import { encoded, onIntegerSteps, pointsOf, type Point, type RankSeries } from '../core-series.ts'
-import type { Backend, BackendPlace, Capabilities, Encoded, StreamRow, Writer } from '../port.ts'
+import type {
+  Backend, BackendPlace, Capabilities, Encoded, StreamRow, StreamSystem, Writer,
+} from '../port.ts'
 import { withReceipt } from '../receipt.ts'
 import { VersionWriter } from '../version-writer.ts'
 import { Job } from './client/job.ts'
@@ -85,11 +87,8 @@ export function mlflowBackend(
       can: { ...rows.can, addedAt: Number(place['addedAt'] ?? 0) },
       end: (status, signal) => run.end(status, signal),
     },
-    systems: metricWriter(run, false, ({ host, time, step, values }) => {
-      const there = `system/${host}/`
-      const points = values.map(([name, value]): Point => [nameOf(name.replace(/^sys\//, there)), value])
-      return encoded(metricsOf(points, step, time))
-    }),
+    systems: metricWriter<StreamSystem>(run, false, (sample) =>
+      encoded(metricsOf(systemPointsOf(sample), sample.step, sample.time))),
     assets,
     versions: versionWriter(run, new MlflowFiles(run, dirname(dir), stores), dirname(dir), domain),
     texts: new OutputWriter(dir, async (name, upload, signal) => {
@@ -105,6 +104,9 @@ export function mlflowBackend(
     },
   }
 }
+
+const systemPointsOf = ({ host, values }: StreamSystem): Point[] =>
+  values.map(([name, value]) => [nameOf(name.replace(/^sys\//, `system/${host}/`)), value])
 
 const versionWriter = (run: MlflowRun, store: MlflowFiles, parent: string, domain: string): VersionWriter =>
   new VersionWriter({

@@ -1,6 +1,12 @@
 /** Finds the rows of a stream that later rewinds and launches make void, so a backend can omit them. Pure. */
 import { seriesName, type SeriesRow } from '../../backend/core-series.ts'
-import type { StreamRewind } from './row-reader.ts'
+
+/** The rows of a series after `step` are void, up to row `before`. */
+interface StreamRewind {
+  series: string
+  step: number
+  before: number
+}
 
 interface Amendment {
   n: number
