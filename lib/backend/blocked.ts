@@ -9,7 +9,15 @@ import { isKey } from '../config/find.ts'
 import { BACKEND_SETTINGS, type BackendSettings } from '../config/settings.ts'
 import { withoutSecrets } from '../record/secrets.ts'
 import { problemText } from './core-outcome.ts'
-import { isOfEntries, isOfEvents, lazySettings, takesAssets, takesFilesOnly, takesVersions } from './index.ts'
+import {
+  isOfEntries,
+  isOfEvents,
+  isStorage,
+  lazySettings,
+  takesAssets,
+  takesFilesOnly,
+  takesVersions,
+} from './index.ts'
 import type { Backend, BackendPlace, Outcome, Writer } from './port.ts'
 
 type Name = keyof BackendSettings
@@ -90,6 +98,7 @@ export function blockedBackend(name: string, error: unknown): Backend {
     ...(isOfEvents(name) && { events: writer }),
     ...(takesAssets(name) && { assets: writer }),
     ...(takesVersions(name) && { versions: writer }),
+    ...(isStorage(name) && { isStorage: true }),
     announce() {},
     status: () => true,
     preflight: () => Promise.resolve([{ level: 'error', what, remedy }]),

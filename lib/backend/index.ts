@@ -73,6 +73,8 @@ interface Traits {
   filesOnly?: true
   /** A script chooses its destination, so it gets nothing before `init()`. */
   ofChoices?: true
+  /** See `Backend`. */
+  isStorage?: true
 }
 
 /** Those that something is sent to. `local` is always there, and needs nothing. */
@@ -91,7 +93,7 @@ const TRAITS = {
   otlp: { keys: ['otlpHeaders', 'otlpMetricsHeaders', 'otlpLogsHeaders'] },
   kafka: { keys: ['kafkaPassword', 'kafkaToken'], ofEntries: true },
   s3: { ofAssets: true, ofVersions: true, filesOnly: true },
-  bucket: { ofAssets: true, ofVersions: true, filesOnly: true },
+  bucket: { ofAssets: true, ofVersions: true, filesOnly: true, isStorage: true },
   webhook: { keys: ['webhookUrl', 'webhookSecret'], ofEvents: true },
 } satisfies Record<string, Traits>
 const KINDS: Readonly<Record<string, Traits>> = TRAITS
@@ -136,6 +138,8 @@ export const takesVersions = (name: string): boolean => KINDS[name]?.ofVersions 
 export const takesPoints = (name: string): boolean => KINDS[name]?.ofPoints === true
 
 export const takesChoices = (name: string): boolean => KINDS[name]?.ofChoices === true
+
+export const isStorage = (name: string): boolean => KINDS[name]?.isStorage === true
 
 export const takesFilesOnly = (name: string): boolean => KINDS[name]?.filesOnly === true
 
