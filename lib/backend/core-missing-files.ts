@@ -1,4 +1,5 @@
 /** Says in a tracker which files its run lacks, because its final status alone would suggest none. Pure. */
+import { plural } from '../base/core-count.ts'
 import type { RunStatus } from '../record/run-status.ts'
 
 /** What the tag says once a `sync` has delivered the rest. */
@@ -13,8 +14,6 @@ export function missingFiles({ backends, status }: RunStatus, backend: string): 
     [versions?.rejected, 'version', 'refused'],
     [assets?.rejected, 'file', 'refused'],
   ] as const
-  const parts = counts.flatMap(([count = 0, noun, how]) =>
-    count > 0 ? `${count} ${noun}${count === 1 ? '' : 's'} ${how}` : [],
-  )
+  const parts = counts.flatMap(([count = 0, noun, how]) => (count > 0 ? `${plural(count, noun)} ${how}` : []))
   return status === null || parts.length === 0 ? null : parts.join(', ')
 }

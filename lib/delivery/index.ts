@@ -145,7 +145,7 @@ export class Outboxes {
     for (const one of this.backends) {
       const { name } = one
       this.problems.ask(one)
-      const outboxes = this.senders.filter(({ backend }) => backend === name).map(({ outbox }) => outbox)
+      const outboxes = this.sendersOf(one).map(({ outbox }) => outbox)
       this.problems.look(name, outboxes, monotonicMs(), this.phase)
     }
   }
@@ -153,7 +153,7 @@ export class Outboxes {
   views(): OutboxView[] {
     return this.backends.map((backend) => {
       const { name } = backend
-      const own = this.senders.filter((sender) => sender.backend === name)
+      const own = this.sendersOf(backend)
       const since = own.find(({ isOfRows }) => isOfRows)?.outbox.waitsSince ?? null
       const { fault: beside = '', warning = '', calls = null, link = null, budget } = backend.use?.() ?? {}
       return {
@@ -185,8 +185,8 @@ export class Outboxes {
   }
 
   /** Of one that is not called, nothing is. */
-  isDone({ name }: Backend): boolean {
-    const own = this.senders.filter(({ backend }) => backend === name)
+  isDone(backend: Backend): boolean {
+    const own = this.sendersOf(backend)
     return own.length > 0 && own.every(({ outbox }) => outbox.done)
   }
 
@@ -229,7 +229,7 @@ export class Outboxes {
     this.lookForProblems()
     for (const backend of this.backends) {
       // Rows that wait with their end for a missing file must not hold back the last steps.
-      const own = this.senders.filter((sender) => sender.backend === backend.name)
+      const own = this.sendersOf(backend)
       const isWritten = own.every((sender) => this.isSettled(sender))
       if (isWritten && !this.isDone(backend)) backend.passed?.({ step: Infinity, ahead: [] })
     }

@@ -35,12 +35,13 @@ export class TrackerUploads implements Part {
 
   /** Call it often while the last data is delivered. It also tells the exiting processes. */
   keepsWaiting(status: string): boolean {
+    if (this.#report === null) return false
     const now = monotonicMs()
     const { outboxes, files } = this.#context
     const trackers = outboxes.uploads.filter((one) => one.backend.isStorage !== true && hasAnswered(one))
     const pending = trackers.filter((one) => this.#isAwaited(one, status === 'failed'))
     if (pending.length > 0) this.#pendingAt = now
-    if (this.#report === null || now - this.#pendingAt >= FINAL_STATUS_MS) return false
+    if (now - this.#pendingAt >= FINAL_STATUS_MS) return false
 
     const mark = trackers.map((one) => one.mark).join()
     const hasMoved = mark !== this.#mark || pending.some(({ backend }) => backend.isStarting?.())

@@ -1,8 +1,10 @@
 /** Finds the rows of a stream that later rewinds and launches make void, so a backend can omit them. Pure. */
 import { seriesName, type SeriesRow } from '../../backend/core-series.ts'
 
-/** The rows of a series after `step` are void, up to row `before`. */
-interface StreamRewind {
+/** The rows of a metric after `step` are void. Those that still count come again, from row `before` on. */
+export interface StreamRewind {
+  metric: string
+  role: string
   series: string
   step: number
   before: number

@@ -20,7 +20,7 @@ import type { Sample } from '../../state/rows/reduce.ts'
 import { inParts, type Group, type TakeRows } from '../../state/rows/row-stream.ts'
 import { rowOf } from '../../state/rows/row.ts'
 import { readAmendedX } from './amended-x.ts'
-import { AbandonedRows } from './core-abandoned-rows.ts'
+import { AbandonedRows, type StreamRewind } from './core-abandoned-rows.ts'
 import { Places, type RowCursor } from './core-places.ts'
 import {
   CLOSED, deferredRow, laterPass, more, passFields, placeFields, unreadRepeats, type Deferred,
@@ -34,9 +34,6 @@ import { restoreWithCursor } from './restore-cursor.ts'
 
 /** `busy`: ask again when others had their turn; `idle`: the ledger has no more yet. */
 export type Read = SeriesRow | 'busy' | 'idle'
-
-/** The rows of a metric after `step` are void. Those that still count come again, from row `before` on. */
-export interface StreamRewind { metric: string; role: string; series: string; step: number; before: number }
 
 type Fields = (read: SeriesRow, group: Deferred, index: number) => SeriesRow
 

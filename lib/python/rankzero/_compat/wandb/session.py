@@ -132,9 +132,10 @@ class Session:
             if sweeps.trial is None:
                 alias = target.options.get("key") or options.get("generated_id")
                 kind, drop_in = "id" if resumed_id else "drop-in", _drop_in(target.rewind_to)
-                with opening_for(kind, alias=alias, choices=choices_of(options), drop_in=drop_in):
+                choices = choices_of(options)
+                with opening_for(kind, alias=alias, choices=choices, drop_in=drop_in):
                     run = _start({**described, **own, **target.options}, is_mirror)
-                warn_if_ignored(run, "wandb", choices_of(options))
+                warn_if_ignored(run, "wandb", choices)
             else:
                 run, turn = _start_in_trial(sweeps.trial, {**described, **own}, options)
                 target = target._replace(id=sweeps.trial.run_id) if any(turn) else target
