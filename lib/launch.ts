@@ -5,11 +5,15 @@ import type { SessionOptions } from './launch/launcher-api/session-types.ts'
 export { RankzeroError } from './base/errors.ts'
 export type { Session } from './launch/launcher-api/session.ts'
 export type {
+  Pending,
   ProcessExit,
   RunOptions,
   RunResult,
+  SessionEvent,
+  SessionFollowOptions,
   SessionOptions,
   SessionResult,
+  SessionRun,
   WorkerFailure,
   WorkerOptions,
   World,
@@ -22,8 +26,15 @@ export type {
  *   the head node has opened no session within 5 minutes.
  */
 export function openSession(options: SessionOptions = {}): Promise<Session> {
-  return startSession(options, async function* (dir, wanted) {
-    const { read } = await import('./read.ts')
-    yield* read(dir).follow(wanted)
+  return startSession(options, {
+    async *one(dir, wanted) {
+      const { read } = await import('./read.ts')
+      const reader = read(dir)
+      for await (const event of reader.follow(wanted)) yield { ...event, run: reader.id }
+    },
+    async *all(list, wanted) {
+      const { followRuns } = await import('./reader/follow-runs.ts')
+      yield* followRuns(list, wanted, (what) => process.emitWarning(`rankzero: damaged: ${what}`))
+    },
   })
 }

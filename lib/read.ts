@@ -43,6 +43,8 @@ import { pointTables, rowTables, textTables } from './query/tables/tables.ts'
 import type { TextRecord } from './query/streams/texts.ts'
 import { withBucketNumbers } from './reader/version-numbers.ts'
 import { matrixOf } from './record/confusion.ts'
+import type { LaunchRecord } from './record/launch-history.ts'
+import { givenKeyOf } from './record/run-id.ts'
 import { uniqueNames } from './record/role-names.ts'
 import type { Finding, Goodput } from './record/diagnosis.ts'
 import type { AssetStatus } from './record/run-status.ts'
@@ -58,6 +60,7 @@ export { RankzeroError } from './base/errors.ts'
 export type { MergedHistogram } from './query/counts.ts'
 export type { Finding, FindingKind, FindingLevel, Goodput, Stack, StackFrame } from './record/diagnosis.ts'
 export type { FollowOptions, RemovedRows, RunEvent } from './query/follow/events.ts'
+export type { LaunchChange, LaunchRecord } from './record/launch-history.ts'
 export type { LoggedTable, TableCell } from './reader/logged-table.ts'
 export type { RunQuery } from './reader/core-run-query.ts'
 export type { ShownStatus } from './reader/live-status.ts'
@@ -305,6 +308,22 @@ export class RunReader {
   get name(): string | null {
     const { name } = this.status
     return name === '' || name === this.id ? null : name
+  }
+
+  /** The run key, or null if the run was given none. */
+  get key(): string | null {
+    return givenKeyOf(this.status)
+  }
+
+  /** The login name of who started the run, or null if it was not recorded. */
+  get user(): string | null {
+    return this.status.user ?? null
+  }
+
+  /** Each start of the run's ranks, oldest first, with its config, its code and what it has changed. */
+  get launches(): LaunchRecord[] {
+    refreshRun(this.dir)
+    return hasLedger(this.dir) ? new LedgerStatus(this.dir).launches().map(({ record }) => record) : []
   }
 
   /** Whether the run is hidden from lists. */

@@ -140,6 +140,7 @@ def definitions(_: bool, size: int) -> Work:
             run.define(f"*/layer{at}/*", best="min", merge="mean")
             run.log({f"norm/layer{at}/weight": 0.5}, step=1)
         run.end()
+        assert run.dir is not None
         assert rankzero.read(run.dir).status["metricCount"] == 2 * size
 
     return itertools.repeat(job)

@@ -71,9 +71,15 @@ export class Deaths {
   }
 
   forget(instance: InstanceId): void {
-    const pidfd = this.#watched.get(instance)?.pidfd ?? -1
+    const pidfd = this.release(instance)
     if (pidfd >= 0) closeSync(pidfd)
+  }
+
+  /** Forgets an instance, and leaves its pidfd to the caller; -1 if there is none. */
+  release(instance: InstanceId): number {
+    const pidfd = this.#watched.get(instance)?.pidfd ?? -1
     this.#watched.delete(instance)
+    return pidfd
   }
 
   #alive({ reader, shelf, origin }: Feed): boolean {

@@ -36,6 +36,8 @@ export class Feed implements RecordSink {
   reader: JournalReader | null
   /** From its end record, as far as this agent has read it. */
   departure: Departure | null = null
+  /** See `Bodies['end']`. */
+  isExitAssumed = false
   /** Its owner is gone (deaths.ts). */
   dead = false
   /** Told what its first record says of the process, when that is read. */
@@ -266,7 +268,8 @@ export class Feed implements RecordSink {
     }
     if (kind === Kind.asset) this.#takeAsset(JSON.parse(utf8.decode(body)) as Bodies['asset'])
     if (kind !== Kind.end) return
-    const { exit, error } = JSON.parse(utf8.decode(body)) as Bodies['end']
+    const { exit, error, assumed } = JSON.parse(utf8.decode(body)) as Bodies['end']
+    this.isExitAssumed = assumed === true
     this.departure = { exit, signal: null, cause: 'end-record', ...(error ? { error } : {}) }
   }
 

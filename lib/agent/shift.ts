@@ -16,6 +16,7 @@ import { messageOf } from '../base/errors.ts'
 import { markApart, pendingDirs, shmDir, type JournalReader } from '../journal/index.ts'
 import { noticesPath, postNotice } from '../journal/notices.ts'
 import { fileNoticesPath, UploadReport, uploadsPath } from '../journal/uploads.ts'
+import { runOfMeeting } from '../ledger/run-directory.ts'
 import { ledgerPath } from '../ledger/run-paths.ts'
 import { FileSender } from './files/file-sender.ts'
 import {
@@ -29,10 +30,12 @@ import type { Arrivals } from './arrivals.ts'
 import { Artifacts } from './artifacts.ts'
 import { mayLeave } from './core-leave.ts'
 import { Deaths, settled } from './deaths.ts'
+import { isChild } from './core-call-order.ts'
 import { Drain } from './drain.ts'
 import { Exits } from './exits.ts'
 import { Feed } from './feed.ts'
 import { HeadKeeper, type HeadStart } from './failover/head.ts'
+import { LateExits } from './late-exits.ts'
 import type { Notes } from './notes.ts'
 import { Probes } from './probes/probes.ts'
 import { Provenance } from './provenance/provenance.ts'
@@ -130,6 +133,7 @@ export class Shift {
   readonly #fileSender: FileSender
   readonly #seeker: Seeker
   readonly #exits: Exits
+  readonly #lateExits: LateExits
   readonly #now: () => number
   readonly #job: OtherRuns
   /** When the last journal was delivered in full. */
@@ -165,6 +169,7 @@ export class Shift {
     this.#run = run
     this.#progressAt = this.#connectedAt = now()
     this.#headMeeting = meeting
+    this.#lateExits = new LateExits(env)
     const head = (): string => this.#headMeeting
     this.#arrivals = arrivals
     this.#shm = join(shmDir(env), '/')
@@ -210,7 +215,8 @@ export class Shift {
       const worker = this.#owned().find(({ origin }) => origin.role === 'worker')?.origin.pid
       const isOfSupervisor = this.#isAway && how.run === env['RANKZERO_RUN']
       if (isOfSupervisor && !existsSync(ledgerPath(join(dir, how.run ?? '')))) this.#warn(SEPARATE, true)
-      options.startHead({ ...how, meeting: head(), dir, begunAt, supervised: arrivals.supervised, worker })
+      const [run, { supervised }] = [how.run ?? this.#runOfLateChildren(head()), arrivals]
+      options.startHead({ ...how, run, meeting: head(), dir, begunAt, supervised, worker })
     }
     this.#head = new HeadKeeper(
       this.#uplink, this.#seeker, adopter, notes, options.exitTimeoutMs, start)
@@ -379,6 +385,17 @@ export class Shift {
       this.#job.publishLog()
     }
     this.#exits.tick(now, this.#runDir)
+    try {
+      if (this.#lateExits.tick(now)) this.#takeIn()
+    } catch (error) {
+      this.#notes.say(`cannot record a failed exit, so its run stays finished: ${messageOf(error)}`)
+    }
+  }
+
+  /** A child can begin to log after its parent's run has ended. */
+  #runOfLateChildren(meeting: string): string | null {
+    const feeds = this.#owned()
+    return feeds.length > 0 && feeds.every(isChild) ? runOfMeeting(this.#options.dir, meeting) : null
   }
 
   /** Journals that are new here. */
@@ -465,7 +482,7 @@ export class Shift {
   #verdict(now: number): 'stay' | 'done' | 'left' {
     const feeds = this.#owned()
     const { core } = this.#uplink
-    const waiting = this.#exits.count + this.#questions.count
+    const waiting = this.#exits.count + this.#lateExits.count + this.#questions.count
     this.#emptySince = feeds.length + waiting > 0 ? null : this.#emptySince ?? now
     this.#orphanedSince = feeds.every((feed) => feed.dead) ? this.#orphanedSince ?? now : null
     const progressAt = [this.#seeker.replayAt, this.#job.progressAt(), ...feeds.map((one) => one.progressAt)]
@@ -552,6 +569,9 @@ export class Shift {
     feed.reader?.remove()
     feed.reader?.close()
     feed.shelf.remove(feed.isForeign)
+    const { origin, isExitAssumed } = feed
+    const isFixedRank = origin.shared !== true && origin.pool !== true
+    if (isExitAssumed && isFixedRank) this.#lateExits.watch(origin, this.#deaths.release(feed.instance))
     this.#deaths.forget(feed.instance)
     this.#feeds.delete(feed.instance)
     if (this.#isCommandOver) setImmediate(() => this.#wake())
@@ -560,6 +580,7 @@ export class Shift {
   #close(): void {
     this.#fileSender.close()
     this.#exits.close()
+    this.#lateExits.close()
     this.#questions.close()
     this.#system.close()
     this.#uplink.close()

@@ -11,12 +11,14 @@ const DERIVED_NOTES = new Set<string | null>(['outbox', 'summary', 'cut', 'retra
 
 export class EndWatch {
   readonly #run: OpenRun
+  readonly #isReopened: boolean
   #lastChangeAt: number
   /** What an exiting trainer has asked for since the last member joined. */
   #endAfter: EndRequest | null = null
 
   constructor(run: OpenRun) {
     this.#run = run
+    this.#isReopened = run.session.state === 'ended'
     this.#lastChangeAt = run.openedAt
   }
 
@@ -48,6 +50,7 @@ export class EndWatch {
       openedAt,
       wide: isMultiNode,
       closing: options.closing,
+      isReopened: this.#isReopened,
       deserted: agents.deserted,
       lastChangeAt: this.#lastChangeAt,
       endAfter: this.#endAfter,

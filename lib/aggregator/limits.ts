@@ -134,5 +134,7 @@ export const MATCH_POLL_MS = 100
 export const MATCH_LOAD_POLL_MS = 100
 /** The first calls of a process do not show yet which of its names are optional or rare. */
 export const MATCH_FIRST_CALLS = 64
+/** The times of calls tell nothing about batches that take less than this (ms). */
+export const MATCH_BATCH_MS_MIN = 8
 /** Rows that are remembered as taken by a call that the lowest rank did not make. */
 export const MATCH_CLAIMS_MAX = 4096

@@ -22,7 +22,7 @@ import { differentNames, overruledMetadata, redactions, refusedKey } from './sta
 import type { AggregatorOptions } from './options.ts'
 import type { Part } from './part.ts'
 import type { PartsContext } from './parts-context.ts'
-import { RowChecks, rowWarningNotices } from './status/row-checks.ts'
+import { RowChecks, rowWarningNotices, unmatchedNotice } from './status/row-checks.ts'
 import { Stops } from './stops.ts'
 import { rateNotices, rateWriter } from './storage/rates.ts'
 import { Storage } from './storage/storage.ts'
@@ -83,13 +83,14 @@ export class Parts {
       { tick: (isEnding) => this.rewinder.tick(isEnding), close: () => this.rewinder.close() },
       { tick: (isEnding) => this.rates?.tick(isEnding), close: () => this.rates?.close() },
       this.rates === undefined ? {} : rateNotices(state),
-      this.diagnosis ?? withoutDiagnosis(onNan),
+      this.diagnosis ?? withoutDiagnosis(onNan, hasJob ? onHang : 'report'),
       { notices: history },
       { notices: (options.warnings ?? []).map((line, i) => ({ id: `config:${i}`, line })) },
       newGaps(context),
       overwriteCounter(context),
       new RowChecks(context, (firstMember) => this.matching?.reports(firstMember) ?? []),
       rowWarningNotices(state, uploader ? run : dir),
+      unmatchedNotice(state, uploader ? run : dir),
       differentNames(state),
       overruledMetadata(state, context.session),
       refusedKey(run, context.session),

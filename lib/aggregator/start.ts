@@ -8,6 +8,8 @@ import { fullDiskIn } from '../ledger/full-disk.ts'
 import { isNetwork, type Ledger } from '../ledger/index.ts'
 import { Lifetime } from './lifetime.ts'
 import { choicesOfNote, type TrackerChoices } from '../record/destination.ts'
+import { secretsOf } from '../record/secret-names.ts'
+import { withoutSecrets } from '../record/secrets.ts'
 import { Session, type SessionNote } from '../session/index.ts'
 import type { State } from '../state/index.ts'
 import { Committer } from './commit.ts'
@@ -65,10 +67,11 @@ export async function replayRun(options: AggregatorOptions, served: Served): Pro
       ...election,
       job: options.job ?? election.meeting,
       project: options.project ?? usual.project ?? 'default',
-      name: options.name ?? usual.name ?? election.run,
+      name: withoutSecrets(options.name ?? usual.name, secretsOf(process.env)) ?? election.run,
       domains: backends.flatMap(({ domain }) => domain ?? []),
       commit: (body) => new Promise((done) => void lifetime.emit('sessionNote', body, done)),
       elsewhere: election.uploader?.claim,
+      isPassing: options.supervised ? undefined : passingTest(state),
       waiting: (holder) => options.tell({ waiting: holder }),
       unsure: (why) => {
         guard.changed(why, lifetime.log)
@@ -79,6 +82,12 @@ export async function replayRun(options: AggregatorOptions, served: Served): Pro
   )
   started = session
   return { ...restored, election, options, lifetime, session, guard, clock, relayClock, openedAt: clock() }
+}
+
+/** Whether an ended run has been opened for late records, such as an exit status, and not for a resume. */
+function passingTest({ session, roster }: State): () => boolean {
+  const [hasEnded, before] = [session['state'] === 'ended', roster.list.length]
+  return () => hasEnded && roster.list.slice(before).every(({ rank, isChild }) => rank === null || isChild)
 }
 
 /** Null if there is nothing to take over, or another aggregator works in the run directory. */

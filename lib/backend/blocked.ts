@@ -15,7 +15,7 @@ import {
   isStorage,
   lazySettings,
   takesAssets,
-  takesFilesOnly,
+  takesRows,
   takesVersions,
 } from './index.ts'
 import type { Backend, BackendPlace, Outcome, Writer } from './port.ts'
@@ -90,10 +90,9 @@ export function blockedBackend(name: string, error: unknown): Backend {
     write: refuse,
     end: refuse,
   }
-  const hasRows = !isOfEntries(name) && !isOfEvents(name) && !takesFilesOnly(name)
   return {
     name,
-    rows: hasRows ? writer : null,
+    rows: takesRows(name) ? writer : null,
     ...(isOfEntries(name) && { entries: writer }),
     ...(isOfEvents(name) && { events: writer }),
     ...(takesAssets(name) && { assets: writer }),

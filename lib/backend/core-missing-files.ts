@@ -5,9 +5,14 @@ import type { RunStatus } from '../record/run-status.ts'
 /** What the tag says once a `sync` has delivered the rest. */
 export const NO_MISSING_FILES = 'none'
 
-/** Such as `1 version pending, 2 files refused`. Null if nothing is missing, or the run has not ended. */
-export function missingFiles({ backends, status }: RunStatus, backend: string): string | null {
-  const { assets, versions } = backends.find(({ name }) => name === backend) ?? {}
+type Files = { pending: number; rejected?: number } | undefined
+
+/** Null if nothing is missing, or the run has not ended. */
+export const missingFiles = ({ backends, status }: RunStatus, backend: string): string | null =>
+  status === null ? null : missingText(backends.find(({ name }) => name === backend) ?? {})
+
+/** Such as `1 version pending, 2 files refused`. Null if nothing is missing. */
+export function missingText({ assets, versions }: { assets?: Files; versions?: Files }): string | null {
   const counts = [
     [versions?.pending, 'version', 'pending'],
     [assets?.pending, 'file', 'pending'],
@@ -15,5 +20,5 @@ export function missingFiles({ backends, status }: RunStatus, backend: string): 
     [assets?.rejected, 'file', 'refused'],
   ] as const
   const parts = counts.flatMap(([count = 0, noun, how]) => (count > 0 ? `${plural(count, noun)} ${how}` : []))
-  return status === null || parts.length === 0 ? null : parts.join(', ')
+  return parts.length === 0 ? null : parts.join(', ')
 }

@@ -12,6 +12,8 @@ import { isAboutBackend, isUnused, mlflowUrlLogin } from '../config/backend-sett
 import type { KeyName } from '../config/keys.ts'
 import { findSetting, type Env, type Layer } from '../config/find.ts'
 import { BACKEND_SETTINGS, type BackendSettings } from '../config/settings.ts'
+import type { CompleteVersion } from '../record/artifact.ts'
+import type { CountsType } from '../record/index.ts'
 import { withoutSecrets } from '../record/secrets.ts'
 import type { Driver } from './driver.ts'
 import { jsonlBackend } from './jsonl.ts'
@@ -63,10 +65,12 @@ interface Traits {
   ofEvents?: true
   /** It gets what the ledger takes, and no rows. */
   ofEntries?: true
-  /** It has a place for files. */
-  ofAssets?: true
-  /** It has a place for versions of artifacts. */
-  ofVersions?: true
+  /** It has a place for files, or only for images. */
+  ofAssets?: true | 'images'
+  /** The kinds of counts that it has a place for. */
+  ofCounts?: readonly CountsType[]
+  /** It has a place for versions of artifacts. `own`: it gets those that were logged through its API. */
+  ofVersions?: true | 'own'
   /** It gets the points that have no rows. */
   ofPoints?: true
   /** It gets assets and versions, and no rows. */
@@ -80,17 +84,19 @@ interface Traits {
 /** Those that something is sent to. `local` is always there, and needs nothing. */
 const TRAITS = {
   jsonl: {},
-  tensorboard: { ofAssets: true },
+  tensorboard: { ofAssets: 'images', ofCounts: ['histogram'] },
   comet: {
     keys: ['cometApiKey', 'cometHeaderValue'],
-    ofVersions: true, ofAssets: true, ofPoints: true, ofChoices: true,
+    ofVersions: true, ofAssets: true, ofPoints: true, ofChoices: true, ofCounts: ['histogram', 'confusion'],
   },
   mlflow: {
     keys: ['mlflowToken', 'mlflowPassword', 'databricksToken'],
     ofVersions: true, ofAssets: true, ofChoices: true,
   },
-  wandb: { keys: ['wandbApiKey'], ofAssets: true, ofChoices: true },
-  otlp: { keys: ['otlpHeaders', 'otlpMetricsHeaders', 'otlpLogsHeaders'] },
+  wandb: {
+    keys: ['wandbApiKey'], ofVersions: 'own', ofAssets: true, ofChoices: true, ofCounts: ['histogram'],
+  },
+  otlp: { keys: ['otlpHeaders', 'otlpMetricsHeaders', 'otlpLogsHeaders'], ofCounts: ['histogram'] },
   kafka: { keys: ['kafkaPassword', 'kafkaToken'], ofEntries: true },
   s3: { ofAssets: true, ofVersions: true, filesOnly: true },
   bucket: { ofAssets: true, ofVersions: true, filesOnly: true, isStorage: true },
@@ -131,9 +137,23 @@ export const isOfEntries = (name: string): boolean => KINDS[name]?.ofEntries ===
 /** It gets no rows, so it has no part in the books of points. */
 export const isOfEvents = (name: string): boolean => KINDS[name]?.ofEvents === true
 
-export const takesAssets = (name: string): boolean => KINDS[name]?.ofAssets === true
+export const takesAssets = (name: string): boolean => KINDS[name]?.ofAssets !== undefined
 
-export const takesVersions = (name: string): boolean => KINDS[name]?.ofVersions === true
+export const takesImagesOnly = (name: string): boolean => KINDS[name]?.ofAssets === 'images'
+
+export const takesCounts = (name: string, type: CountsType): boolean =>
+  KINDS[name]?.ofCounts?.includes(type) === true
+
+export const takesRows = (name: string): boolean =>
+  !isOfEntries(name) && !isOfEvents(name) && !takesFilesOnly(name)
+
+export const takesVersions = (name: string): boolean => KINDS[name]?.ofVersions !== undefined
+
+/** Of a run's versions, those that the backend gets. */
+export function versionsFor(name: string, all: readonly CompleteVersion[]): readonly CompleteVersion[] {
+  if (!takesVersions(name)) return []
+  return KINDS[name]?.ofVersions === 'own' ? all.filter(({ api }) => api === name) : all
+}
 
 export const takesPoints = (name: string): boolean => KINDS[name]?.ofPoints === true
 
@@ -142,6 +162,8 @@ export const takesChoices = (name: string): boolean => KINDS[name]?.ofChoices ==
 export const isStorage = (name: string): boolean => KINDS[name]?.isStorage === true
 
 export const takesFilesOnly = (name: string): boolean => KINDS[name]?.filesOnly === true
+
+export type BackendName = 'local' | Exclude<keyof typeof TRAITS, 'bucket'>
 
 /** Those that users can name. A run gets `bucket` by its directory. */
 export const BACKENDS: readonly string[] = ['local', ...Object.keys(KINDS).filter((one) => one !== 'bucket')]

@@ -1,5 +1,6 @@
 /** Opens the backends of a run, or checks them before one. */
 import { join } from 'node:path'
+import { greatest } from '../base/extremes.ts'
 import { findSetting, type Sources } from '../config/find.ts'
 import { resolveKeys } from '../config/keys.ts'
 import type { BackendSettings } from '../config/settings.ts'
@@ -70,7 +71,9 @@ export function openBackends(
 /** See `Capabilities`. A run without rewinds and restarts is spared the second reading. */
 function addedAtOf(dir: string): BackendPlace {
   const { rewinds, launches, ledger } = readStatus(dir) ?? {}
-  return (rewinds ?? launches) === undefined || !ledger ? {} : { addedAt: `${ledger.entries}` }
+  if ((rewinds ?? launches) === undefined || !ledger) return {}
+  const rewoundAt = greatest((rewinds ?? []).map(({ time }) => time), 0)
+  return { addedAt: `${ledger.entries}`, rewoundAt: `${rewoundAt}` }
 }
 
 function corrected(name: string, driver: Driver, stored: BackendPlace, run: PlacedRun): BackendPlace {

@@ -9,6 +9,7 @@
 import type { CompleteVersion } from '../record/artifact.ts'
 import type { RowlessPoint, RunExtras, ValueLabel } from '../record/value-labels.ts'
 import type { Confusion } from '../record/confusion.ts'
+import type { OptOutLists } from '../record/destination.ts'
 import type { Histogram } from '../record/histogram.ts'
 import type { Asset, CountsOf, Origin } from '../record/index.ts'
 import type { Row } from '../record/row.ts'
@@ -57,6 +58,8 @@ export interface Backend {
   status(picture: RunStatus): boolean
   /** Finds what cannot work before anything is sent. The driver's, if it has one, replaces it. */
   preflight?(project: string): Promise<readonly Finding[]>
+  /** What the settings of this process keep from it. The run stores them. */
+  readonly optOuts?: OptOutLists
   /** The workspace or entity that gets the run; '' for the default of the API key. */
   owner?(): string
   /** What it has spent of its server's patience, and what went wrong beside rows and texts. */
@@ -68,6 +71,8 @@ export interface Backend {
   passed?(frontier: Frontier): void
   /** The run is over: what its budget keeps for later may be spent now. `isPatient`: nobody waits for it. */
   hurry?(isPatient: boolean): void
+  /** Of parameters, summaries and tags, where each takes a call. At the end, that is progress too. */
+  factsSent?(): number
   /** A client process is starting, so a lack of progress says nothing about the server. */
   isStarting?(): boolean
   /** It holds the run itself. Its files are uploaded after the run's end, which must reach it first. */
@@ -371,6 +376,8 @@ export interface Writer<Item> {
   receipt?(): Receipt | null
   /** Shows it the versions from its present one on. Returns those that it has not sent out of turn. */
   prioritize?(backlog: readonly CompleteVersion[], isEnding: boolean): CompleteVersion[]
+  /** Whether the final status waits for this stream; absent: always. `isStuck`: somebody must act first. */
+  holdsEnd?(isStuck: boolean): boolean
   encode(item: Item): Encoded
   /** The bytes to send; `at` (ms since the epoch) is that of the batch's note. */
   pack(parts: readonly Uint8Array[], at: number): Uint8Array

@@ -33,6 +33,8 @@ export interface VersionSink {
   send(stored: StoredVersion, signal: AbortSignal): Promise<Outcome>
   /** Is called when the run has ended and all its versions are sent. */
   finish?(signal: AbortSignal): Promise<Outcome>
+  /** As in `Writer`. */
+  holdsEnd?(isStuck: boolean): boolean
 }
 
 export class VersionWriter implements Writer<StreamVersion> {
@@ -61,6 +63,8 @@ export class VersionWriter implements Writer<StreamVersion> {
   progress = (): { bytes: number; aside: number } => ({ bytes: this.sink.sentBytes, aside: 0 })
 
   open = (): Promise<Outcome> => this.sink.open()
+
+  holdsEnd = (isStuck: boolean): boolean => this.sink.holdsEnd?.(isStuck) ?? true
 
   end = async (_: unknown, signal: AbortSignal): Promise<Outcome> =>
     await this.sink.finish?.(signal) ?? { is: 'done' }

@@ -7,10 +7,14 @@ import { RankzeroError } from '../base/errors.ts'
 import { printable } from '../base/printable.ts'
 import { say } from '../base/terminal.ts'
 import { sourceOfRun } from '../ledger/source.ts'
+import { LedgerStatus } from '../query/status/status-of-ledger.ts'
 import { RunReader } from '../read.ts'
 import type { FoundRun } from '../reader/find-run.ts'
+import { DEFAULT_ROLE } from '../record/index.ts'
 import type { Provenance } from '../record/provenance.ts'
 
+/** `launch`: the number of one launch of the main role. */
+type Compared = FoundRun & { launch?: number }
 type Code = FoundRun & Provenance
 
 /** The caller's variables could name another repository, and its configuration could change the diff. */
@@ -20,7 +24,7 @@ const ENV = {
   GIT_CONFIG_NOSYSTEM: '1',
 }
 
-export function printCodeDiff(found: readonly FoundRun[]): void {
+export function printCodeDiff(found: readonly Compared[]): void {
   if (found.length !== 2) throw new RankzeroError('USAGE', '--diff compares two runs', 'name only two')
   const codes = found.map(codeOf)
   using scratch = mkdtempDisposableSync(join(tmpdir(), 'rankzero-diff-'))
@@ -45,8 +49,9 @@ function run(cwd: string, args: string[], options: SpawnSyncOptions = {}) {
 }
 
 /** Warns about what the run has not stored, because the diff would present that as unchanged. */
-function codeOf(found: FoundRun): Code {
-  const code = { ...new RunReader(found).status.provenance, ...found }
+function codeOf({ launch, ...whole }: Compared): Code {
+  const found = { ...whole, run: launch === undefined ? whole.run : `${whole.run}@${launch}` }
+  const code = { ...provenanceOf(whole, launch), ...found }
   if (!code.commit && code.patch === undefined) {
     const remedy = 'compare runs that have recorded their provenance'
     throw new RankzeroError('NOT_READABLE', `run ${found.run} has stored no code`, remedy)
@@ -57,6 +62,18 @@ function codeOf(found: FoundRun): Code {
     lacking.push('the code of ranks that differ from the majority')
   if (lacking.length > 0) say(printable(`the diff omits, of run ${found.run}: ${lacking.join(', ')}`))
   return code
+}
+
+function provenanceOf(found: FoundRun, launch: number | undefined): Provenance | undefined {
+  const { provenance, roles } = new RunReader(found).status
+  if (launch === undefined) return provenance
+  const role = roles?.find(({ main }) => main)?.role ?? DEFAULT_ROLE
+  const all = new LedgerStatus(found.dir).launches().filter(({ record }) => record.role === role)
+  const made = all.find(({ record }) => record.launch === launch)?.made
+  if (made !== undefined) return made
+  const numbers = all.map(({ record }) => record.launch)
+  const remedy = all.length === 0 ? 'omit the launch' : `name one from ${numbers[0]} to ${numbers.at(-1)}`
+  throw new RankzeroError('USAGE', `run ${found.run} has no launch ${launch}`, remedy)
 }
 
 /** The object store of the repository around a directory, if there is one. */

@@ -29,6 +29,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<Subcommand>>> = {
   demo: async () => (await import('./demo.ts')).demoCommand,
   'fork-parent': async () => (await import('./fork.ts')).forkParentCommand,
   'state-step': async () => (await import('./state-step.ts')).stateStepCommand,
+  redact: async () => (await import('./redact.ts')).redactCommand,
   columns: async () => (await import('./export/columns.ts')).columnsCommand,
 }
 

@@ -16,6 +16,7 @@ import {
   type Series,
 } from '../reader/core-compare.ts'
 import { textOf } from '../reader/core-filter-fields.ts'
+import { titleOf } from '../reader/core-labels.ts'
 import { findRun, type FoundRun } from '../reader/find-run.ts'
 import { readRun } from '../reader/run-summary.ts'
 import { Viewer } from '../reader/status-watcher.ts'
@@ -45,7 +46,7 @@ type Metric = {
 type Section = 'params' | 'code' | 'packages' | 'variables' | 'hardware'
 
 interface Comparison extends Record<Section, Difference[]> {
-  runs: { run: string; name: string }[]
+  runs: { run: string; name: string; key: string | null }[]
   tolerance: number
   metrics: Metric[]
   summary: (Difference & { differs: boolean; checked: boolean })[]
@@ -94,7 +95,8 @@ export const compareCommand = (exit: Exit): Command =>
     .addOption(
       new Option(
         '--diff',
-        'Print only the changes from the code of the first run to that of the second',
+        'Print only the changes from the code of the first run to that of the second. ' +
+          'RUN@N is the Nth launch of RUN',
       ).conflicts(['metric', 'tolerance', 'check', 'json']),
     )
     .addHelpText('after', '\nExample:\n  rankzero compare dp8 tp2-dp4 --metric loss --tolerance 1e-3 --check')
@@ -102,8 +104,12 @@ export const compareCommand = (exit: Exit): Command =>
       if (words.length < 2)
         throw new RankzeroError('USAGE', 'compare needs two runs or more', 'name another run')
       const tolerance = toleranceOf(flags.tolerance ?? '0')
-      const found = words.map((word) => findRun(dirOf(flags), word))
+      const found = words.map((word) => findLaunch(dirOf(flags), word))
       if (flags.diff) return (await import('./code-diff.ts')).printCodeDiff(found)
+      if (found.some(({ launch }) => launch !== undefined)) {
+        const remedy = 'add --diff, or see their other changes with rankzero status'
+        throw new RankzeroError('USAGE', 'only the code of launches can be compared', remedy)
+      }
       const comparison = await compare(found, flags.metric, tolerance)
       const sink = streamSink(process.stdout)
       await sink.write(flags.json ? `${JSON.stringify(comparison, asJson)}\n` : tablesOf(comparison))
@@ -112,6 +118,17 @@ export const compareCommand = (exit: Exit): Command =>
       if (metrics.length === 0) say('there is no metric to compare; check --metric')
       if (flags.check && (metrics.length === 0 || metrics.some((one) => one.differs))) exit(EXIT.unbalanced)
     })
+
+/** `RUN@N` is a launch, unless a run has that name. */
+function findLaunch(dir: string, word: string): FoundRun & { launch?: number } {
+  try {
+    return findRun(dir, word)
+  } catch (error) {
+    const [, run, launch] = /^(.+)@(\d+)$/.exec(word) ?? []
+    if (run === undefined || !(error instanceof RankzeroError) || error.code !== 'NO_SUCH_RUN') throw error
+    return { ...findRun(dir, run), launch: Number(launch) }
+  }
+}
 
 function toleranceOf(text: string): number {
   if (text.trim() !== '' && Number(text) >= 0 && Number(text) < Infinity) return Number(text)
@@ -148,7 +165,7 @@ async function compare(
     tolerance,
   ).filter(({ name }) => matches(name))
   return {
-    runs: readings.map(({ summary: { run, name } }) => ({ run, name })),
+    runs: readings.map(({ summary: { run, name, key = null } }) => ({ run, name, key })),
     params: differingParams(readings.map(({ summary }) => summary)),
     ...differingProvenance(statuses),
     metrics,
@@ -194,8 +211,8 @@ function seriesOf(
 }
 
 function tablesOf({ runs, metrics, summary, ...sections }: Comparison): string {
-  const isNamed = new Set(runs.map(({ name }) => name || null).filter(Boolean)).size === runs.length
-  const labels = runs.map(({ run, name }) => printable(isNamed ? name : run))
+  const isNamed = new Set(runs.map(titleOf).filter(Boolean)).size === runs.length
+  const labels = runs.map((one) => printable(isNamed ? titleOf(one) : one.run))
   const all = Object.keys(TITLES) as Section[]
   const tables = all
     .filter((section) => sections[section].length > 0)

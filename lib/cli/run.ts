@@ -18,12 +18,15 @@ import { EXIT_TIMEOUT_MS } from '../base/limits.ts'
 import { CONSOLE_HOLD_MS, CONSOLE_STALL_MS } from '../launch/limits.ts'
 import { lockDirsOf } from '../lock/meeting.ts'
 import { parseHost } from '../rank/index.ts'
+import { secretsOf } from '../record/secret-names.ts'
+import { withoutSecrets } from '../record/secrets.ts'
 import { ownCli } from '../daemon/spawn.ts'
 // Not the room's door: that one loads zeromq, which the supervisor has no use for.
 import { readKeys } from '../transport/secret.ts'
 import { checkNames } from './options/backend-names.ts'
 import { command, type Exit } from './define.ts'
-import { findRun, parentOf } from '../reader/find-run.ts'
+import { parentOf } from '../reader/find-run.ts'
+import { runToResume } from '../reader/run-to-resume.ts'
 import { forkVariables, prepareFork } from './fork.ts'
 import { addSettings, typedSettings } from './options/setting-options.ts'
 import { commandSources } from './options/sources.ts'
@@ -120,20 +123,22 @@ export function superviseOptions(
     throw new RankzeroError('USAGE', `--resume needs a value, but is followed by '${resume}'`,
       'pass --key KEY --resume allow to continue the run with that key, or --resume RUN')
   }
-  const resumed = resume === null || RESUME_MODES.includes(resume) ? null : findRun(get('dir'), resume)
+  const resumed = resume === null || RESUME_MODES.includes(resume) ? null : runToResume(get('dir'), resume)
   // init() overrides what a file says.
   const final = (name: 'project' | 'name'): string | null => {
     const { value, origin } = findSetting(name, sources)
     return origin.from === 'flag' || origin.from === 'environment' ? value : null
   }
   const attach = {
-    resume: resumed?.dir ?? resume, project: final('project'), name: final('name'),
+    resume: resumed?.dir ?? resume, project: final('project'),
+    name: withoutSecrets(final('name'), secretsOf(process.env)),
     'on-collision': get('onCollision'), backends: get('backend').join(),
   }
   const sessionArgs: string[] = []
   for (const [name, flag] of [['project', '--project'], ['name', '--name'], ['key', '--key']] as const) {
     const { value, origin } = findSetting(name, sources)
-    if (value !== null && origin.from === 'flag') sessionArgs.push(`${flag}=${value}`)
+    if (value === null || origin.from !== 'flag') continue
+    sessionArgs.push(`${flag}=${name === 'name' ? attach.name : value}`)
   }
   sessionArgs.push('--on-collision', get('onCollision'))
   // The script finds the run of an experiment key, which may be the digest of a run key.
@@ -158,7 +163,7 @@ export function superviseOptions(
     attach, role: get('role'),
     resume: resumed?.run ?? null, sessionArgs, sessionEnv: sessionEnvOf(sources),
     dir: resumed === null ? get('dir') : parentOf(resumed), key: isKeyless ? null : get('key'),
-    lockDirs: lockDirsOf(findSetting('lockDir', sources)),
+    givenKey: isKeyless ? null : get('key'), lockDirs: lockDirsOf(findSetting('lockDir', sources)),
     onFailure: get('onFailure'), forwardSignals: forward === null ? 'auto' : forward ? 'always' : 'never',
     exitTimeoutMs: get('exitTimeoutMs'), overflowCap: get('overflowCap'), passKeys: get('passKeys'),
     pythonPath: get('pythonPath'), take: get('take'), diagnosis: get('diagnosis'),

@@ -15,6 +15,15 @@ export const stateCell = ({ status, state, archived }: RunSummary): string =>
 export const ranksCell = ({ roles, ranks }: RunSummary): string | null =>
   roles !== undefined ? roleSizes(roles) : ranks === 0 ? null : count(ranks)
 
+/** The key of a run without a name stands in the name's place. */
+export const keyCell = ({ name, key = null }: RunSummary): string | null =>
+  name === '' || name === key ? null : key
+
+export function userCellOf(runs: readonly RunSummary[]): (run: RunSummary) => string | null {
+  const areSeveral = new Set(runs.flatMap(({ user }) => user ?? [])).size > 1
+  return ({ user = null }) => (areSeveral ? user : null)
+}
+
 export function valueCell(value: unknown): string | null {
   if (value === undefined) return null
   if (typeof value !== 'number') return printable(short(value, VALUE_CHARS_MAX))

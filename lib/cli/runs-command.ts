@@ -9,12 +9,13 @@ import {
 import { listEntries, type ListEntry } from '../reader/run-entries.ts'
 import type { RunSummary } from '../reader/run-summary.ts'
 import { assignedValue, fieldOf, nestedHint, partsOf } from '../reader/core-filter-fields.ts'
+import { titleOf } from '../reader/core-labels.ts'
 import { queryEntries } from '../reader/core-run-query.ts'
 import { globMatcher } from '../record/glob.ts'
 import { queryOf, withQueryOptions, type QueryFlags } from './options/run-query.ts'
 import { noRuns } from '../reader/find-run.ts'
 import { short } from './status/health-text.ts'
-import { ranksCell, stateCell, valueCell, type Cells } from './runs-cells.ts'
+import { keyCell, ranksCell, stateCell, userCellOf, valueCell, type Cells } from './runs-cells.ts'
 import { streamSink } from './io/sink.ts'
 
 interface Flags extends Shared, QueryFlags {
@@ -27,19 +28,22 @@ const VALUES_SHOWN = 3
 /** On a terminal, each gets a column if there is room. */
 const METRIC_COLUMNS_MAX = 8
 const SUMMARY_CHARS_MAX = 24
-const COLUMNS = ['run', 'state', 'name', 'group', 'time', 'ranks', 'points', 'last values', 'summary']
+const COLUMNS = ['run', 'state', 'name', 'key', 'user', 'group', 'time', 'ranks', 'points', 'last values',
+  'summary']
 /** Shown only if a run has a value. */
-const OPTIONAL = ['group', 'summary']
+const OPTIONAL = ['key', 'user', 'group', 'summary']
 
 export const runsCommand = (): Command => withQueryOptions(command('runs'))
   .description('List the runs in a directory, oldest first unless --sort is given.')
   .option('--metric <GLOB>', 'Show only metrics that match GLOB; * also matches /; repeatable', repeated)
-  .option('--json', 'Print one JSON object per run: run, dir, state, name, group, params, metrics, …')
+  .option('--json', 'Print one JSON object per run: run, dir, state, name, key, user, params, metrics, …')
   .addHelpText('after', `
 Columns:
   run     run ID; other commands also accept a unique prefix or suffix
   state   live, the final status, or interrupted, recovering or silent (see rankzero status --help)
-  name    project and run name
+  name    project, and run name or else key
+  key     run key; shown only if a run has both a name and a key
+  user    who started the run; shown only if that differs between the runs
   group   run group; shown only if a run has one
   time    duration so far, without the time between the jobs of a resumed run
   ranks   world size; for a run with roles, the size of each
@@ -137,7 +141,8 @@ async function tableOf(
     const asked = added.map((head, at) => ({ head, cells: runs.map(([, cells]) => cells[at] ?? null) }))
     return fittedTable(runs.map(([one]) => one), asked, width, isNamed)
   }
-  const rows = runs.map(([one, cells]) => rowOf(one, cells))
+  const userCell = userCellOf(runs.map(([one]) => one))
+  const rows = runs.map(([one, cells]) => rowOf(one, [...cells, keyCell(one), userCell(one)]))
   const head = COLUMNS.toSpliced(COLUMNS.indexOf('name') + 1, 0, ...added)
   const shown = head.map((name, at) => !OPTIONAL.includes(name) || rows.some((row) => row[at] !== null))
   return table(head.filter((_, at) => shown[at]), rows.map((row) => row.filter((_, at) => shown[at])))
@@ -152,14 +157,14 @@ function summaryCell(summary: RunSummary['summary']): string | null {
 }
 
 function rowOf(one: RunSummary, added: readonly (string | null)[]): (string | null)[] {
-  const { run, project, name, group, durationMs, books, metrics, why } = one
+  const { run, project, group, durationMs, books, metrics, why } = one
   const { metricCount } = one
   const values = metrics.slice(0, VALUES_SHOWN).map(({ metric, value, best }) =>
     `${metric} ${brief(value)}${best === undefined ? '' : ` (best ${brief(best.value)})`}`)
   const more = metricCount > VALUES_SHOWN ? [`… ${count(metricCount - values.length)} more`] : []
   return [
     run, stateCell(one),
-    [project, name].filter((part) => part !== '').join(' · ') || null,
+    [project, titleOf(one)].filter((part) => part !== '').join(' · ') || null,
     ...added, group, durationMs === null ? null : duration(durationMs),
     ranksCell(one),
     count(books?.logged ?? 0),

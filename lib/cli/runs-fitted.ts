@@ -6,12 +6,12 @@ import { printable } from '../base/printable.ts'
 import { brief, count, plural } from '../base/terminal.ts'
 import type { LastValue } from '../reader/catalog/core-packed.ts'
 import { flattened } from '../reader/core-filter-fields.ts'
-import { runLabels } from '../reader/core-labels.ts'
+import { runLabels, titleOf } from '../reader/core-labels.ts'
 import { scriptFirst } from '../reader/core-metric-order.ts'
 import { differingNames, mergedParams } from '../reader/core-params.ts'
 import type { RunSummary } from '../reader/run-summary.ts'
 import { duration, style, table } from './io/output.ts'
-import { ranksCell, stateCell, valueCell, type Cells } from './runs-cells.ts'
+import { keyCell, ranksCell, stateCell, userCellOf, valueCell, type Cells } from './runs-cells.ts'
 
 export interface Column {
   head: string
@@ -57,6 +57,8 @@ export function fittedTable(
       column(`${name} (summary)`, (run) => valueCell(run.summary[name])),
     ),
     ...paramColumns(differingNames(runs)),
+    column('key', keyCell),
+    column('user', userCellOf(runs)),
     column('group', (run) => run.group),
     column('ranks', ranksCell),
     column('points', (run) => count(run.books?.logged ?? 0)),
@@ -65,8 +67,8 @@ export function fittedTable(
       cells.some((cell) => cell !== null) && all.findIndex((other) => other.head === head) === at,
   )
   const hasProjects = new Set(runs.map(({ project }) => project)).size > 1
-  const names = column('name', ({ project, name }) =>
-    [hasProjects || name === '' ? project : '', name].filter(Boolean).join(' · '),
+  const names = column('name', (run) =>
+    [hasProjects || titleOf(run) === '' ? run.project : '', titleOf(run)].filter(Boolean).join(' · '),
   )
   const fixed = [{ head: 'run', cells: shortIds(runs) }, column('state', stateCell)]
   let room = width + GAP - fixed.reduce((sum, one) => sum + cellsOf(one), 0)

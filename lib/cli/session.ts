@@ -11,13 +11,14 @@ import { declaredPart, type Part } from '../launch/selection/core-part.ts'
 import { integerOption } from '../launch/selection/declared.ts'
 import { disabledEnv } from '../launch/disabled.ts'
 import { supervise } from '../launch/index.ts'
-import type { Supervision } from '../launch/options.ts'
+import type { SuperviseOptions, Supervision } from '../launch/options.ts'
+import { conductOf, resultOf } from '../launch/launcher-api/core-result.ts'
 import { serveLauncher, sizesOf, type Launcher } from '../launch/launcher-api/launcher-workers.ts'
 import {
   NON_SESSION_SETTINGS,
+  type EndReply,
   type OpenRequest,
   type Request,
-  type SessionResult,
 } from '../launch/launcher-api/session-types.ts'
 import { parseHost } from '../rank/index.ts'
 import { nearest } from '../record/nearest.ts'
@@ -27,6 +28,8 @@ import { command } from './define.ts'
 import { prepareFork } from './fork.ts'
 import { commandSources, readSources } from './options/sources.ts'
 import { superviseOptions } from './run.ts'
+import { spelled, withOptionNames } from './session-errors.ts'
+import { syncJob, type EndedJob } from './session-sync.ts'
 
 const OPTIONS = new Map(
   SETTING_NAMES.filter((name) => !isKey(name) && !NON_SESSION_SETTINGS.some((one) => one === name)).map(
@@ -37,6 +40,7 @@ const OPTIONS = new Map(
 /** The file descriptor of the launcher's pipe, because stdout has the workers' output. */
 let replies = -1
 let isOpen = false
+let isSnakeCase = false
 
 export async function runSession(): Promise<number> {
   if (process.argv[3] === undefined) {
@@ -58,7 +62,9 @@ export async function runSession(): Promise<number> {
     }
   }
   try {
-    reply(await serve(JSON.parse(String((await lines.next()).value)) as OpenRequest, requests()))
+    const open = JSON.parse(String((await lines.next()).value)) as OpenRequest
+    isSnakeCase = open.isSnakeCase === true
+    reply(await (open.sync === undefined ? serve(open, requests()) : sync(open)))
   } catch (error) {
     refuse(error)
   }
@@ -76,7 +82,8 @@ function uninherited(fd: number): number {
 function refuse(error: unknown): void {
   const { code, message, remedy, detail } =
     error instanceof RankzeroError ? error : new RankzeroError('INTERNAL', messageOf(error), 'report it')
-  reply({ error: { code, message: withoutSecrets(message), remedy, detail } })
+  const [what, fix] = [withoutSecrets(message), remedy].map((text) => withOptionNames(text, isSnakeCase))
+  reply({ error: { code, message: what, remedy: fix, detail } })
 }
 
 function reply(line: object): void {
@@ -88,7 +95,18 @@ function reply(line: object): void {
   }
 }
 
-async function serve(open: OpenRequest, requests: AsyncIterable<Request>): Promise<SessionResult> {
+const replyOf = (job: EndedJob): EndReply => ({ ...resultOf(job.id, job.runs, job.conduct), job })
+
+async function sync({ options, command: words, sync: job }: OpenRequest): Promise<EndReply> {
+  // The run to resume may be gone, and the size of the job no longer matters.
+  const settings = Object.fromEntries(
+    Object.entries(options).filter(([name]) => OPTIONS.has(name) && name !== 'resume'),
+  )
+  const sources = await sourcesOf(settings)
+  return replyOf(syncJob(job as EndedJob, superviseOptions(words, sources.flags, sources)))
+}
+
+async function serve(open: OpenRequest, requests: AsyncIterable<Request>): Promise<EndReply> {
   const { worldSize, localWorldSize, nodes = 1, nodeRank = 0, ...settings } = open.options
   const [world, inherited] = [sizesOf({ worldSize, localWorldSize, nodes }), { ...process.env }]
   const sources = await sourcesOf(settings)
@@ -96,6 +114,7 @@ async function serve(open: OpenRequest, requests: AsyncIterable<Request>): Promi
   const nproc = superviseOptions(open.command, { ...sources.flags, console: undefined, nproc: 1 }, sources)
   const { part, head } = partOf(nodes, integerOption('nodeRank', nodeRank, 0, nodes - 1), sources)
   const isGone = (): boolean => process.stdin.readableEnded
+  let conduct = conductOf([], 'failed')
   const launcher: Launcher = {
     pid: open.pid,
     inherited,
@@ -107,24 +126,9 @@ async function serve(open: OpenRequest, requests: AsyncIterable<Request>): Promi
     reply,
     refuse,
     isGone,
+    concluded: (told) => (conduct = told),
   }
-  let job: Supervision = {
-    env: disabledEnv(options),
-    cli: options.cli,
-    runDir: null,
-    runId: () => 'disabled',
-    result: () => ({ id: 'disabled', status: null }),
-    consoleDir: () => Promise.resolve(null),
-    failures: () => Promise.resolve([]),
-    signals: () => 0,
-    stopRequest: { request() {}, close() {} },
-    adopt() {},
-    report() {},
-    withdraw() {},
-    exited() {},
-    restarted() {},
-    stopped() {},
-  }
+  let job = disabledJob(options)
   if (findSetting('mode', sources).value === 'disabled') await serveLauncher(launcher, job)
   else {
     refuseBucketMount(options.dir)
@@ -135,12 +139,34 @@ async function serve(open: OpenRequest, requests: AsyncIterable<Request>): Promi
       launcher: { part, world, serve: (own) => serveLauncher(launcher, (job = own)) },
     })
   }
-  if (job.result().status === 'lost')
+  const runs = job.runs()
+  const result = replyOf({ id: runs[0]?.run.id ?? job.runId() ?? '', dir: options.dir, conduct, runs })
+  if (result.status === 'lost')
     say(
       'the run is lost, because its outcome is unknown. Report each exit with exited(), or pass one to end()',
     )
-  return job.result()
+  return result
 }
+
+const disabledJob = (options: SuperviseOptions): Supervision => ({
+  env: disabledEnv(options),
+  cli: options.cli,
+  runDir: null,
+  runId: () => 'disabled',
+  idsOf: () => Promise.resolve([]),
+  onRun() {},
+  runs: () => [],
+  consoleDir: () => Promise.resolve(null),
+  failures: () => Promise.resolve([]),
+  signals: () => 0,
+  stopRequest: { request() {}, close() {} },
+  adopt() {},
+  report() {},
+  withdraw() {},
+  exited() {},
+  restarted() {},
+  stopped() {},
+})
 
 /** Options take the place of flags, or of variables where a setting has no flag. */
 async function sourcesOf(
@@ -153,7 +179,7 @@ async function sourcesOf(
     if (name === undefined) {
       const likely = nearest(option, [...OPTIONS.keys(), 'worldSize', 'localWorldSize', 'nodes', 'nodeRank'])
       const remedy = likely === null ? 'remove it; secrets belong in variables' : `did you mean ${likely}?`
-      throw new RankzeroError('USAGE', `a session has no option '${option}'`, remedy)
+      throw new RankzeroError('USAGE', `a session has no option '${spelled(option, isSnakeCase)}'`, remedy)
     }
     if (value === null || (Array.isArray(value) && value.length === 0)) continue
     const parsed = findSetting(name, { env: {}, flags: { [name]: value } }).value

@@ -227,7 +227,7 @@ function sourceOf(dir: string, all: (hints?: ListHints) => readonly FoundRun[]):
     status: async (id, isBrief = false) => {
       const found = find(id)
       const viewer = isBrief && existsSync(statusPath(found.dir)) ? new Viewer(found) : viewerOf(found)
-      const status = lookWithAssets(found, await viewer.picture())
+      const status = lookWithAssets(found, await viewer.picture(!isBrief))
       release(found, status.state)
       return { ...status, verdict: verdictOf(status, wallMs()) }
     },

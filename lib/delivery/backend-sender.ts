@@ -95,6 +95,12 @@ export class BackendSender<Item> {
     return this.hasRead && this.due === null && this.outbox.isIdle
   }
 
+  /** The backend's final status has to wait for this stream. */
+  get holdsEnd(): boolean {
+    const { done, isStuck } = this.outbox
+    return !this.isOfRows && !done && (this.route.writer.holdsEnd?.(isStuck) ?? true)
+  }
+
   tick(): void {
     const { writer } = this.route
     const before = this.sentBytes

@@ -68,9 +68,10 @@ export class FrontierWatch {
   *#waits(from: number, below: number): Generator<void, void> {
     if (below <= from) return
     const { state, backend, senders, commit } = this.#options
+    // A rank that is late for a row may still define a rate, whose values then open further rows.
+    yield* untilClosed(state, from, below)
     while (state.rates.isPending(from, below)) yield
-    const { latestAt } = state
-    while (hasOpenRow(state, from, below, latestAt)) yield
+    yield* untilClosed(state, from, below)
     const { merge } = state.inside()
     const { amendedAt } = merge
     while (amendedAt !== Infinity && merge.amendedAt === amendedAt) yield
@@ -88,7 +89,12 @@ export class FrontierWatch {
   }
 }
 
-/** Rows that open after `at` do not count, or a lagging role could hold the steps forever. */
+/** Rows that open later do not count, or a lagging role could hold the steps forever. */
+function* untilClosed(state: State, from: number, below: number): Generator<void, void> {
+  const { latestAt } = state
+  while (hasOpenRow(state, from, below, latestAt)) yield
+}
+
 function hasOpenRow(state: State, from: number, below: number, at: number): boolean {
   let isFound = false
   for (const family of state.inside().metrics.families) {

@@ -7,7 +7,10 @@
  * reading gives way to others after a slice; nothing is sent that is not decided in the ledger.
  */
 import { takesRow, type SeriesRow } from '../backend/core-series.ts'
-import type { Backend, StreamAsset, StreamEntry, StreamEvent, StreamRow, Writer } from '../backend/index.ts'
+import {
+  versionsFor, type Backend, type StreamAsset, type StreamEntry, type StreamEvent, type StreamRow,
+  type Writer,
+} from '../backend/index.ts'
 import type { StreamPoint } from '../backend/port.ts'
 import { monotonicMs, sleep } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
@@ -23,6 +26,7 @@ import type { OutboxView } from '../query/status/status.ts'
 import { readSystems } from '../query/streams/system-reader.ts'
 import { readTexts } from '../query/streams/text-reader.ts'
 import { readVersions } from '../query/streams/version-reader.ts'
+import type { CompleteVersion } from '../record/artifact.ts'
 import type { Row } from '../record/row.ts'
 import { asideOf, sideStreamOf, type SideStream } from '../state/accounting/delivered.ts'
 import { isAutomaticMetric } from '../state/rewinds/axes.ts'
@@ -227,12 +231,7 @@ export class Outboxes {
     await this.deliverLast(status, maxMs, keepsWaiting)
     this.phase = 'over'
     this.lookForProblems()
-    for (const backend of this.backends) {
-      // Rows that wait with their end for a missing file must not hold back the last steps.
-      const own = this.sendersOf(backend)
-      const isWritten = own.every((sender) => this.isSettled(sender))
-      if (isWritten && !this.isDone(backend)) backend.passed?.({ step: Infinity, ahead: [] })
-    }
+    for (const one of this.uploads) this.releaseLastSteps(one)
     for (const sender of this.senders) if (!this.outlastsEnd(sender)) sender.close()
     // What is left begins where the notes of the last calls end.
     await this.options.barrier()
@@ -261,13 +260,14 @@ export class Outboxes {
   private lookForRareStreams(): void {
     for (const one of this.uploads) one.backlog()
     const { state } = this.options
-    const { runMetadata: { hasCounts, assetCount }, artifacts: { complete }, rowlessPoints } = state
+    const { runMetadata: { hasCounts, assetCount }, rowlessPoints } = state
     for (const backend of this.backends) {
       if (hasCounts) this.addSender(backend, 'counts', backend.counts, readCounts)
       if (rowlessPoints > 0) this.addSender(backend, 'points', backend.points, readCometPoints, pointFigures)
       if (assetCount > 0) this.addSender(backend, 'assets', backend.assets, readAssets)
-      if (complete.length === 0) continue
-      this.addSender(backend, 'versions', backend.versions, (_, from) => readVersions(complete, from))
+      const versions = (): readonly CompleteVersion[] => versionsFor(backend.name, state.artifacts.complete)
+      if (versions().length === 0) continue
+      this.addSender(backend, 'versions', backend.versions, (_, from) => readVersions(versions, from))
     }
   }
 
@@ -288,10 +288,12 @@ export class Outboxes {
     let [mark, moved, hung] = ['', begun, 0]
     for (let last = begun; ; await sleep(END_POLL_MS)) {
       for (const sender of this.senders) this.finishOne(sender, status)
+      for (const one of this.uploads) if (one.isUnderWay('versions')) this.releaseLastSteps(one)
       const now = monotonicMs()
       const awaited = this.senders.filter((one) => now - begun < SMALL_FILES_MS || !this.outlastsEnd(one))
       if (awaited.every((sender) => this.isSettled(sender))) return
-      const next = this.senders.map((sender) => sender.mark).join()
+      const facts = this.backends.map((backend) => backend.factsSent?.())
+      const next = [...this.senders.map((sender) => sender.mark), ...facts].join()
       const isPaused = this.senders.some(({ outbox }) => outbox.isPaused(now))
       // Nobody waits for `sync` so hard that it could not wait for an answer.
       const awaitsAnswer = this.options.closing && this.senders.some(({ isCalling }) => isCalling)
@@ -308,7 +310,7 @@ export class Outboxes {
   private isSettled({ backend, isOfRows, isIdle, outbox }: BackendSender<unknown>): boolean {
     if (outbox.done || outbox.isStuck) return true
     return isOfRows && isIdle
-      && this.senders.some((other) => other.backend === backend && other.outbox.isStuck)
+      && this.senders.some((other) => other.backend === backend && other.holdsEnd && other.outbox.isStuck)
   }
 
   /**
@@ -345,10 +347,17 @@ export class Outboxes {
   /** Rows are told of the end, and so the backend, when everything else is there. */
   private finishOne(sender: BackendSender<unknown>, status: string): void {
     const { backend, isOfRows } = sender
-    const beside = this.senders.filter((other) => other.backend === backend && !other.isOfRows)
-    const isEarly = this.isStorage(sender) && this.options.expectsFiles()
-    if (isEarly || (isOfRows && beside.some(({ outbox }) => !outbox.done))) sender.tick()
+    const isHeld = isOfRows && this.senders.some((other) => other.backend === backend && other.holdsEnd)
+    if (isHeld) sender.flush()
+    if (isHeld || (this.isStorage(sender) && this.options.expectsFiles())) sender.tick()
     else sender.finish(status)
+  }
+
+  /** The last steps must not wait for a file, which may take long or be missing. */
+  private releaseLastSteps({ backend }: Uploads): void {
+    const own = this.sendersOf(backend).filter(({ name }) => name !== sideStreamOf(backend.name, 'versions'))
+    const isWritten = own.every((one) => this.isSettled(one) || (one.isOfRows && one.isIdle))
+    if (isWritten && !this.isDone(backend)) backend.passed?.({ step: Infinity, ahead: [] })
   }
 
   /** Sends nothing more. What is on its way counts as perhaps stored. */

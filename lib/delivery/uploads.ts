@@ -1,5 +1,5 @@
 /** The files on their way to one backend: what is left of them, and whether they move. */
-import type { Backend } from '../backend/index.ts'
+import { versionsFor, type Backend } from '../backend/index.ts'
 import { monotonicMs } from '../base/clock.ts'
 import type { CompleteVersion } from '../record/artifact.ts'
 import { sideStreamOf } from '../state/accounting/delivered.ts'
@@ -42,7 +42,7 @@ export class Uploads {
   /** The versions that the backend still lacks. Asking also lets the newest overtake the others. */
   backlog(): CompleteVersion[] {
     const { name, versions } = this.backend
-    const { complete } = this.#state.artifacts
+    const complete = versionsFor(name, this.#state.artifacts.complete)
     if (versions === undefined || complete.length === 0) return []
     const backlog = complete.slice(this.#state.standing(sideStreamOf(name, 'versions')).settled)
     return versions.prioritize?.(backlog, this.isEnding) ?? backlog

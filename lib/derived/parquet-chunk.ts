@@ -1,8 +1,7 @@
 /** Decodes the numeric columns that parquet.ts writes. A file of its own, so that readers load no writer. */
-import { deltaBinaryUnpack } from 'hyparquet/src/delta.js'
+import { gunzipSync } from 'node:zlib'
 
-/** A number stands for delta-encoded integers, and is the first of them. */
-export type Coding = 'f32' | 'f64' | 'i64' | number
+export type Coding = 'f32' | 'f64' | 'i64' | 'i64.gz'
 
 /** Where the non-null values of a numeric column are. */
 export type Chunk = [offset: number, bytes: number, crc: number, count: number, coding: Coding]
@@ -12,11 +11,14 @@ export function decodeChunk(data: Uint8Array, [, , , count, coding]: Chunk): Flo
   const { buffer, byteOffset } = data
   if (coding === 'f32') return new Float32Array(buffer, byteOffset, count)
   if (coding === 'f64') return new Float64Array(buffer, byteOffset, count)
-  if (coding === 'i64') return Float64Array.from(new BigInt64Array(buffer, byteOffset, count), Number)
-  // Decoding modulo 2^32 avoids BigInt, and keeps the distances from the first value.
-  const wrapped = new Int32Array(count)
-  deltaBinaryUnpack({ view: new DataView(buffer, byteOffset, data.length), offset: 0 }, count, wrapped)
+  return integersOf(coding === 'i64' ? data : gunzipSync(data, { maxOutputLength: 8 * count + 1 }), count)
+}
+
+function integersOf({ buffer, byteOffset, length }: Uint8Array, count: number): Float64Array {
+  const view = new DataView(buffer, byteOffset, length)
   const values = new Float64Array(count)
-  for (let i = 0, first = wrapped[0]!; i < count; i++) values[i] = coding + ((wrapped[i]! - first) | 0)
+  for (let i = 0; i < count; i++) {
+    values[i] = view.getInt32(8 * i + 4, true) * 2 ** 32 + view.getUint32(8 * i, true)
+  }
   return values
 }

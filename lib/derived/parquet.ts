@@ -1,15 +1,14 @@
 /**
  * Writes Parquet files from typed arrays.
  *
- * hyparquet supplies the page headers, the footer and the integer encoding. Its table-level functions are not
- * used: they are asynchronous and handle each cell, null or not, as a JavaScript value. Here a float column
- * is one copy, and nulls cost nothing.
+ * hyparquet supplies the page headers and the footer. Its table-level functions are not used: they are
+ * asynchronous and handle each cell, null or not, as a JavaScript value. Here a float column is one copy,
+ * and nulls cost nothing.
  */
 import { constants, gzipSync } from 'node:zlib'
 import type { ColumnChunk, Encoding, RowGroup, SchemaElement } from 'hyparquet/src/types.js'
 import { ByteWriter } from 'hyparquet-writer/src/bytewriter.js'
 import { writePageHeader } from 'hyparquet-writer/src/datapage.js'
-import { deltaBinaryPack } from 'hyparquet-writer/src/delta.js'
 import { writeMetadata } from 'hyparquet-writer/src/metadata.js'
 import { crc32 } from '../base/crc32.ts'
 import type { ByteRange } from './files.ts'
@@ -56,8 +55,7 @@ export class ParquetBuilder {
 
   /**
    * @param bytesHint Avoids copies while the file grows.
-   * @param isPortable Use plain integers and version 1 pages. fastparquet reads deltas as zeros, without an
-   *   error, and fails on nulls in version 2 pages.
+   * @param isPortable Use uncompressed version 1 pages. fastparquet fails on nulls in version 2 pages.
    */
   constructor(rows: number, bytesHint = 1024, isPortable = false) {
     this.#isPortable = isPortable
@@ -312,30 +310,19 @@ function bitPage(flags: Uint8Array): Page {
   return { type: 'BOOLEAN', encoding: 'PLAIN', data }
 }
 
-function integerPage(values: Float64Array, isPlain = false): Page & { coding: Coding } {
-  const first = values[0] ?? 0
-  const distances = new Int32Array(values.length)
-  let isNarrow = values.length > 0 && !isPlain
+/** Deltas would be smaller, but fastparquet decodes them wrongly, without an error. */
+function integerPage(values: Float64Array, isPortable: boolean): Page & { coding: Coding } {
+  // Two halves, because BigInt is many times slower.
+  const halves = new Int32Array(2 * values.length)
   for (let i = 0; i < values.length; i++) {
     const value = values[i]!
     if (!Number.isSafeInteger(value) || Object.is(value, -0)) return floatPage(values, 'double')
-    distances[i] = value - first
-    if (distances[i] !== value - first) isNarrow = false
+    halves[2 * i] = value
+    halves[2 * i + 1] = Math.floor(value / 2 ** 32)
   }
-  if (!isNarrow) {
-    const data = bytesOf(BigInt64Array.from(values, (value) => BigInt(value)))
-    return { type: 'INT64', encoding: 'PLAIN', coding: 'i64', data }
-  }
-  // The library is many times faster on 32-bit values. Their deltas are the same, so only the first value,
-  // which is the last field of the header, has to be replaced.
-  const [deltas, page] = [new ByteWriter(), new ByteWriter()]
-  deltaBinaryPack(deltas, distances, 'INT64')
-  const packed = deltas.getBytes()
-  const firstAt = packed.indexOf(0)
-  page.appendBytes(packed.subarray(0, firstAt))
-  page.appendZigZag(BigInt(first))
-  page.appendBytes(packed.subarray(firstAt + 1))
-  return { type: 'INT64', encoding: 'DELTA_BINARY_PACKED', coding: first, data: page.getBytes() }
+  const page = { type: 'INT64', encoding: 'PLAIN' } as const
+  if (isPortable) return { ...page, coding: 'i64', data: bytesOf(halves) }
+  return { ...page, coding: 'i64.gz', data: gzipSync(halves, { level: 1 }), plainBytes: halves.byteLength }
 }
 
 /** Parquet's run-length encoding of values that have `bits` bits. */

@@ -13,7 +13,7 @@ import type { ByteRange, DerivedFile } from './files.ts'
 import type { SectionKey } from './manifest.ts'
 import type { Chunk } from './parquet-chunk.ts'
 
-export const SEGMENTS: SectionKey<Segments> = { name: 'segments', version: 3 }
+export const SEGMENTS: SectionKey<Segments> = { name: 'segments', version: 4 }
 
 export interface Segments {
   /** Without gaps, from position 1 to the position of the section. */

@@ -8,6 +8,7 @@ import type { Finding } from '../record/diagnosis.ts'
 import type { Straggler } from '../record/run-status.ts'
 import type { RoleActivity } from './activity.ts'
 import { silenceOf, type Silence } from './hang/logged.ts'
+import { STOPPED_PREFIX } from './hang/stopped.ts'
 import type { LoggedStage } from './logged-ranks.ts'
 import { loggedIdOf } from './straggler/logged.ts'
 
@@ -38,6 +39,8 @@ export function hangOf(facts: RoleFacts): (Silence & { finding?: string }) | nul
   if (found === undefined)
     return activity?.isGrouped === true ? null : silenceOf(stages, facts, activity?.workedAt)
   const { id, ranks, step, since = found.at } = found
+  const silence = id.startsWith(STOPPED_PREFIX) ? silenceOf(stages, facts) : null
+  if (silence?.ranks != null) return { ...silence, finding: id }
   const [sinceStep, isKnown] = [Math.max(0, (step ?? 0) - 1), ranks.length > 0]
   const forMs = Math.max(0, Math.round(now - since))
   return { ranks: isKnown ? ranks : null, sinceStep, forMs, others: isKnown ? sinceStep : null, finding: id }

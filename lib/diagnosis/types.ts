@@ -2,6 +2,7 @@
 import type { Finding, LoggedPace, ProbeIdentity, ProbeRecord, ProcessFacts } from '../record/diagnosis.ts'
 import type { LoggedNonfinite } from '../record/nonfinite.ts'
 import type { Failure, StopStatus } from '../record/run-status.ts'
+import type { LoggedStage } from './logged-ranks.ts'
 
 /** The current view of one probed process. The same object is updated between checks. */
 export interface ObservedProcess extends ProbeIdentity {
@@ -69,6 +70,8 @@ export interface DetectorInput {
   loggedNonfinite?: () => readonly LoggedNonfinite[]
   /** How fast each rank logs, also one without a probe. */
   paces?: (() => readonly LoggedPace[]) | undefined
+  /** By role, the ranks that have logged enough to be judged. */
+  stages?: (() => ReadonlyMap<string, readonly LoggedStage[]>) | undefined
   /** When any rank last wrote a record, by the aggregator's clock. */
   loggedAt?: (() => number) | undefined
   /** Whether any rank has logged a value. */

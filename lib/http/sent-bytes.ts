@@ -7,6 +7,8 @@ type Parts = AsyncIterable<Uint8Array>
 export interface Attempt {
   /** Wraps the file's content, from its start. */
   count: (parts: Parts) => Parts
+  /** In place of `count`, if another process sends the file. */
+  reach: (bytes: number) => void
   /** @param isStored If not, the next attempt makes progress only beyond this one. */
   end: (isStored: boolean) => void
 }
@@ -27,12 +29,16 @@ export class SentBytes {
     return this.#total
   }
 
-  /** @param file The same for each attempt. */
-  begin(file: string, size: number): Attempt {
+  /**
+   * @param file The same for each attempt.
+   * @param responseMs Limits the wait that counts, for a request without a timeout.
+   */
+  begin(file: string, size: number, responseMs = Infinity): Attempt {
     let bytes = 0
     let movedAt = monotonicMs()
     const advance = (): void => {
-      const position = bytes + (bytes < size ? 0 : Math.floor((monotonicMs() - movedAt) / 1000))
+      const waitedMs = bytes < size ? 0 : Math.min(monotonicMs() - movedAt, responseMs)
+      const position = bytes + Math.floor(waitedMs / 1000)
       const furthest = this.#furthest.get(file) ?? 0
       if (position <= furthest) return
       this.#total += position - furthest
@@ -47,6 +53,10 @@ export class SentBytes {
           movedAt = monotonicMs()
           yield part
         }
+      },
+      reach: (now) => {
+        if (now !== bytes) movedAt = monotonicMs()
+        bytes = now
       },
       end: (isStored) => {
         advance()

@@ -33,7 +33,7 @@ interface RowFiles {
   marks: DerivedFile
 }
 
-export const ROWS: SectionKey<RowFiles> = { name: 'rows', version: 1 }
+export const ROWS: SectionKey<RowFiles> = { name: 'rows', version: 2 }
 
 /** @param fileRows See `ROW_FILE_ROWS`. Tests use small files. */
 export const rowsPart = (fileRows = ROW_FILE_ROWS): Part<RowFiles> => ({

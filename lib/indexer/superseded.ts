@@ -36,7 +36,7 @@ interface Outsider {
   steps: StepRange
 }
 
-const SUPERSEDED: SectionKey<Superseded> = { name: 'superseded', version: 2 }
+const SUPERSEDED: SectionKey<Superseded> = { name: 'superseded', version: 3 }
 
 export const supersededPart: Part<Superseded> = {
   key: SUPERSEDED,

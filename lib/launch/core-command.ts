@@ -48,7 +48,7 @@ export function launcherOf(words: readonly string[]): LauncherCall | null {
 }
 
 const base = (word = ''): string => word.slice(word.lastIndexOf('/') + 1)
-const isPython = (word: string): boolean => /^python[\d.]*$/.test(base(word))
+const isPython = (word: string): boolean => /^python[\d.]*t?$/.test(base(word))
 
 function nameOf(word: string): string | null {
   const name = base(word).replace(/\.(openmpi|mpich|hydra|intel)$/, '')

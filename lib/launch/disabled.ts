@@ -9,9 +9,11 @@ import { listen, type Heard } from './signals/signals.ts'
 import { Workers } from './workers.ts'
 
 /** The script still imports the client, and a tracker that is taken over must not reach its server. */
-export function disabledEnv({ env, take, pythonPath: hasClient }: SuperviseOptions): NodeJS.ProcessEnv {
+export function disabledEnv(options: SuperviseOptions): NodeJS.ProcessEnv {
+  const { env, take, key, pythonPath: hasClient } = options
   const ours = { taker: take.length > 0 ? takerDir() : null, python: hasClient ? pythonDir() : null }
-  return { ...env, RANKZERO_DIAGNOSIS: '0', PYTHONPATH: pythonPath(env['PYTHONPATH'], ours) }
+  const own = { RANKZERO_DIAGNOSIS: '0', ...(key !== null && { RANKZERO_KEY: key }) }
+  return { ...env, ...own, PYTHONPATH: pythonPath(env['PYTHONPATH'], ours) }
 }
 
 /** Returns the exit status of COMMAND. */

@@ -8,25 +8,21 @@ import { plural, say } from '../base/terminal.ts'
 import { END_POLL_MS } from '../delivery/limits.ts'
 import { readEndpoint } from '../ledger/run-directory.ts'
 import { isPodSource, peerMeeting } from '../rank/index.ts'
-import type { RunStatus } from '../record/run-status.ts'
 import { isManaged, type Exit } from './core-outcome.ts'
 import { reportAgent } from './daemons.ts'
 import { awaitDelivered, awaitEnd, isUnused, removeUnused, reportLeft } from './finish.ts'
-import type { SessionResult } from './launcher-api/session-types.ts'
+import { awaitedRun, type AwaitedRun } from './launcher-api/core-result.ts'
 import { STOPPED_WAIT_MS } from './limits.ts'
 import type { JobContext } from './part.ts'
 import type { Parts } from './parts.ts'
 import type { JobSignals } from './signals/job-signals.ts'
 import { isInitProcess } from './signals/signals.ts'
 
-const resultOf = (id: string, status: RunStatus | null): SessionResult => ({
-  id,
-  status: status?.state === 'ended' ? status.status : null,
-})
-
 export class Ending {
-  /** The job's first run, or the one that the script has resumed instead. Null until it has been awaited. */
-  result: SessionResult | null = null
+  /** By rendezvous ID. */
+  readonly #awaited = new Map<string, AwaitedRun>()
+  /** Runs that the script has left for another, or that were deleted. */
+  readonly #dropped = new Set<string>()
   readonly #context: JobContext
   readonly #parts: Parts
   readonly #signals: Pick<JobSignals, 'first' | 'failedBefore'>
@@ -35,6 +31,16 @@ export class Ending {
     this.#context = context
     this.#parts = parts
     this.#signals = signals
+  }
+
+  /** The job's runs, as far as `wait` has seen them. */
+  runs(): AwaitedRun[] {
+    const { run, runs, name } = this.#context
+    const all = [{ meeting: run.meeting, run: name.id }, ...runs.later.values()]
+      .filter(({ meeting }) => !this.#dropped.has(meeting))
+      .map(({ meeting, run: id }) => this.#awaited.get(meeting) ?? awaitedRun({ meeting, id }, null))
+    // A script can end a run and resume it. Its last end counts.
+    return [...new Map(all.map((one) => [one.run.id ?? one.meeting, one])).values()]
   }
 
   /** A peer without a head logs to its own run, which must not end before that data has arrived. */
@@ -87,8 +93,11 @@ export class Ending {
       const left = await awaitDelivered({ env, dir, meeting }, before, patienceMs, this.#parts.uploads.leftMs)
       name.learn()
       runs.name()
+      const id = runs.later.get(meeting)?.run ?? peers?.joined ?? name.id
+      const unseen = awaitedRun({ meeting, id }, null)
+      if (left === 0) this.#awaited.set(meeting, { ...unseen, run: { ...unseen.run, pending: [] } })
       if (left !== 0) reportAgent(place, run.meeting, runs.beat())
-      reportLeft(left, runs.later.get(meeting)?.run ?? peers?.joined ?? name.id, dir)
+      reportLeft(left, id, dir)
     }
   }
 
@@ -101,11 +110,12 @@ export class Ending {
     const meetings = [run.meeting, ...runs.later.keys()]
     const job = { dir: options.dir, meetings }
     const first = await awaitEnd((ms) => name.dir(ms), left(), meetings, run.joined, parts.uploads.leftMs)
-    this.result = resultOf(name.id ?? '', first)
     const unused = (await isUnused(first)) ? first : null
+    this.#awaited.set(run.meeting, awaitedRun({ meeting: run.meeting, id: name.id }, first, options.role))
+    if (later.length > 0 && (unused ?? runs.isWithdrawn)) this.#dropped.add(run.meeting)
     await parts.runEnded({
       ...job,
-      run: this.result.id,
+      run: name.id ?? '',
       meeting: run.meeting,
       status: first,
       exits: later.length > 0 ? [] : exits,
@@ -120,11 +130,14 @@ export class Ending {
       const { run: id, meeting } = one
       if (id === null) continue
       const dir = runDirOf(options.dir, id, meeting)
-      if (await this.#wasDeleted(dir, meeting, left())) continue
+      if (await this.#wasDeleted(dir, meeting, left())) {
+        this.#dropped.add(meeting)
+        continue
+      }
       const status = await awaitEnd(async () => dir, left(), meetings, false, parts.uploads.leftMs)
       // A sweep may end its runs faster than they are stored. After a signal, the time is not ours to extend.
       if (status?.state === 'ended' && signal === null) until = monotonicMs() + this.#patienceMs()
-      if (one === later[0] && (unused ?? runs.isWithdrawn)) this.result = resultOf(id, status)
+      this.#awaited.set(meeting, awaitedRun({ meeting, id }, status, options.role))
       await parts.runEnded({
         ...job,
         run: id,

@@ -85,10 +85,12 @@ export async function supervise(given: SuperviseOptions): Promise<number> {
     }
     const before = run.guest ? await leftBefore({ env, dir, meeting: run.meeting }) : new Set<string>()
     const again = among.again || opening.resume !== null
-    const own = part.kind === 'new' ? withoutOwner(opening) : opening
+    const givenKey = opening.givenKey ?? attached?.storedKey ?? null
+    const own = { ...part.kind === 'new' ? withoutOwner(opening) : opening, givenKey }
     const [isResumed, hasStages] = [attached?.resumed === true, attached?.stagesSince !== undefined]
     if (attached?.resumed === true) announceResume(attached)
-    job = new Job({ options: own, run, place, among: { ...among, again, isResumed, hasStages }, before })
+    const history = { again, isResumed, hasStages, earlier: isResumed ? attached?.before : undefined }
+    job = new Job({ options: own, run, place, among: { ...among, ...history }, before })
     heard = (one) => job?.signals.heard(one)
     await job.start()
     if (early !== null) job.signals.heard(early)

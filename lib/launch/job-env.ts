@@ -37,6 +37,7 @@ export function jobEnv({ options, run: first, place, peers }: JobContext): NodeJ
   if ((options.attach?.resume ?? 'never') !== 'never') child['RANKZERO_RESUMES'] = meeting
   child['RANKZERO_UNDECLARED'] = peers === null ? undefined : env['SLURM_STEP_ID'] || 'none'
   child['RANKZERO_RUN_NAME'] = options.sessionArgs.find((arg) => arg.startsWith('--name='))?.slice(7)
+  child['RANKZERO_RUN_KEY'] = options.givenKey ?? undefined
   child['RANKZERO_STEPS'] = place.env['RANKZERO_STEPS']
   if (needsCometKey(options)) child['COMET_API_KEY'] ??= NO_API_KEY
   return child

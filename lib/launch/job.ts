@@ -1,10 +1,11 @@
 /** COMMAND from its start to its end. What runs beside it is in `Parts`. */
 import { constants } from 'node:os'
 import { join } from 'node:path'
-import { wallMs } from '../base/clock.ts'
+import { monotonicMs, sleep, wallMs } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { jsonAside } from '../base/subprocess.ts'
 import { say } from '../base/terminal.ts'
+import { END_POLL_MS } from '../delivery/limits.ts'
 import { statusPath } from '../ledger/run-paths.ts'
 import type { Failure, RunStatus } from '../record/run-status.ts'
 import { wordsWithoutSecrets } from '../record/secrets.ts'
@@ -15,6 +16,7 @@ import { commandExit, outcomeOf, statusOf, type Exit } from './core-outcome.ts'
 import { Ending } from './ending.ts'
 import { openContext } from './job-context.ts'
 import { environmentHints, jobEnv, launcherEnv } from './job-env.ts'
+import { RUN_ID_WAIT_MS } from './limits.ts'
 import type { JobSetup, Supervision } from './options.ts'
 import type { JobContext } from './part.ts'
 import { Parts } from './parts.ts'
@@ -97,7 +99,9 @@ export class Job {
       cli: this.#context.options.cli,
       runDir: run.dir,
       runId: () => name.id,
-      result: () => this.#ending.result ?? { id: name.id ?? '', status: null },
+      idsOf: (meetings) => this.#idsOf(meetings),
+      onRun: (listener) => { runs.onNamed = listener },
+      runs: () => this.#ending.runs(),
       consoleDir: () => this.#consoleDir(),
       failures: () => this.#failures(),
       adopt: (workers) => { signals.workers = workers },
@@ -109,6 +113,21 @@ export class Job {
       restarted: () => this.#beginAttempt(),
       stopped: (signal) => signals.ends(signal, wallMs()),
     }
+  }
+
+  async #idsOf(meetings: readonly string[]): Promise<string[]> {
+    const { run, runs, name } = this.#context
+    const idOf = (meeting: string): string | null =>
+      meeting === run.meeting ? name.id : runs.later.get(meeting)?.run ?? null
+    const until = monotonicMs() + RUN_ID_WAIT_MS
+    for (runs.look(); meetings.some((one) => idOf(one) === null); runs.name()) {
+      if (monotonicMs() >= until) {
+        say('a run of these workers has not been created yet, so run() omits it; end() lists it')
+        break
+      }
+      await sleep(END_POLL_MS)
+    }
+    return [...new Set(meetings.flatMap((meeting) => idOf(meeting) ?? []))]
   }
 
   #beginAttempt(): void {
@@ -138,11 +157,13 @@ export class Job {
   }
 
   #withdrawn(other: string): void {
-    const { run, among, name } = this.#context
+    const { run, runs, among, name } = this.#context
     if (run.guest) return
-    const kept = this.#console === null ? '' : `; this job's output is saved with run ${name.id}`
+    if (!runs.hasLogger) {
+      return say(`no rank has called init(), so run ${name.id} is unchanged; this job is run ${other}`)
+    }
     const why = among.hasStages ? 'That run holds another stage of the job'
       : 'To open the right run from the start, pass --project and --key to rankzero run'
-    say(`the script logs to run ${other}, so run ${name.id} is not continued${kept}. ${why}`)
+    say(`the script logs to run ${other}, so run ${name.id} is not continued. ${why}`)
   }
 }

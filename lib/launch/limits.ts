@@ -73,6 +73,8 @@ export const [REPLAY_LOG_AFTER_MS, REPLAY_LOG_INTERVAL_MS] = [2000, 15_000] as c
 export const HEAD_SESSION_MS = 300_000
 /** `session.run()` waits this long (ms) for the exception of a worker that has failed. */
 export const EXCEPTION_WAIT_MS = 5000
+/** `session.run()` waits this long (ms) for the IDs of its runs, whose aggregators may still be starting. */
+export const RUN_ID_WAIT_MS = 30_000
 /** After the launcher was interrupted, its Ctrl-C may still reach the supervisor within this time (ms). */
 export const INTERRUPT_WAIT_MS = 500
 

@@ -5,7 +5,7 @@ import type { ConsoleMode } from './console/console.ts'
 import type { Exit } from './core-outcome.ts'
 import type { DaemonPlace } from './daemons.ts'
 import type { Sizes } from './events.ts'
-import type { SessionResult } from './launcher-api/session-types.ts'
+import type { AwaitedRun } from './launcher-api/core-result.ts'
 import type { Run } from './open.ts'
 import type { Declared, Part } from './selection/core-part.ts'
 import type { StopRequest } from './signals/stop-request.ts'
@@ -43,6 +43,8 @@ export interface SuperviseOptions {
   sessionEnv: NodeJS.ProcessEnv
   /** The key that was asked for, if any. */
   key: string | null
+  /** The same, also where the supervisor leaves it to `init()` to take the key. */
+  givenKey?: string | null
   onFailure: 'stop' | 'continue'
   /** How the output of the workers of --nproc is shown. */
   console: ConsoleMode | 'raw'
@@ -71,8 +73,12 @@ export interface Supervision {
   cli: readonly string[]
   runDir: string | null
   runId(): string | null
-  /** Once the job has finished: its first run, or the one that the script has resumed instead. */
-  result(): SessionResult
+  /** Waits for the IDs of runs of this job, and omits those that stay unknown. */
+  idsOf(meetings: readonly string[]): Promise<string[]>
+  /** Calls the listener with the directory of each later run. */
+  onRun(listener: (dir: string) => void): void
+  /** Once the job has finished: its runs, without one that the script has left for another. */
+  runs(): readonly AwaitedRun[]
   consoleDir(): Promise<string | null>
   /** Those that the first and the newest run list. */
   failures(): Promise<Failure[]>
@@ -90,6 +96,13 @@ export interface Supervision {
   stopped(signal: NodeJS.Signals): void
 }
 
+export interface RunBefore {
+  /** How many processes the job's role has had. */
+  processes: number
+  /** The size of each file of the role's console output, by name. */
+  console: Record<string, number>
+}
+
 /** What a job knows of its place among others. */
 export interface JobPlace {
   /** On the head node of a multi-node torchrun: the host at which the other nodes look for it. */
@@ -101,6 +114,8 @@ export interface JobPlace {
   /** What the run had before is no other job's: its meeting is its own, or it is gone on with. */
   again: boolean
   isResumed?: boolean
+  /** What the resumed run had before this job. */
+  earlier?: RunBefore | undefined
   /** Earlier jobs of that run have started further runs. */
   hasStages?: boolean
   /** COMMAND may start a launch whose other nodes have supervisors too. Null: it cannot. */

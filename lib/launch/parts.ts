@@ -15,6 +15,7 @@ import { supervisorMark } from './options.ts'
 import type { EndedRun, JobContext, JobPart } from './part.ts'
 import { reportReplay } from './replay.ts'
 import { watchKey } from './selection/reused-key.ts'
+import { unjoinedJobs } from './selection/unjoined.ts'
 
 export class Parts {
   /** Its progress also extends the waits for the runs. */
@@ -40,8 +41,9 @@ export class Parts {
       findings(context, printer),
       this.uploads,
       ifOpen(() => reportAgent(place, run.meeting, runs.beat())),
+      unjoinedJobs(context),
       watchKey(options, run, among.isResumed === true) ?? {},
-      { runEnded: (one) => (one.isUnused || (one.isFirst && runs.isWithdrawn) ? undefined : report(one)) },
+      reports(context),
       // It reads the load failures before the next part removes them.
       emptyRuns(context, failures),
       { poll: () => noteFailures(false), commandExited: () => noteFailures(true) },
@@ -77,15 +79,28 @@ export class Parts {
   }
 }
 
+function reports({ runs }: JobContext): JobPart {
+  /** A script can end a run and resume it. Its last end is reported. */
+  const isResumedLater = ({ run, meeting }: EndedRun): boolean =>
+    ([...runs.later.values()].findLast((later) => later.run === run)?.meeting ?? meeting) !== meeting
+  return {
+    runEnded: (one) => {
+      if (!one.isUnused && !(one.isFirst && runs.isWithdrawn) && !isResumedLater(one)) report(one)
+    },
+  }
+}
+
 function findings({ run, runs, name }: JobContext, printer: FindingPrinter): JobPart {
   return {
     poll: () => {
       // Of the supervisors of a job, only the head's prints, so that it knows at exit what is left.
       if (run.guest && !name.isApart) return
-      for (const meeting of [run.meeting, ...runs.later.keys()]) printer.look(meeting)
+      runs.name()
+      printer.look(run.meeting, name.id)
+      for (const later of runs.later.values()) printer.look(later.meeting, later.run)
     },
-    runEnded: ({ meeting, status, isFirst }) => {
-      if (!(isFirst && runs.isWithdrawn)) printer.finish(meeting, status)
+    runEnded: ({ meeting, run: id, status, isFirst }) => {
+      if (!(isFirst && runs.isWithdrawn)) printer.finish(meeting, status, id)
     },
   }
 }

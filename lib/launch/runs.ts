@@ -2,6 +2,7 @@
  * The supervisor's part in each run of its job: a journal of its own in each (events.ts), which says what
  * became of the ranks, names the run, and ends when nobody can come to it any more.
  */
+import { randomBytes } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { monotonicMs, pollEvery, wallMs } from '../base/clock.ts'
@@ -15,6 +16,8 @@ import type { SupervisorEvent } from '../record/index.ts'
 import { isDiverted, runsOf, type RunOfJob } from './core-runs.ts'
 import type { EventLog, RunLog } from './events.ts'
 import { say } from '../base/terminal.ts'
+
+type RunPlace = Pick<RunOfJob, 'meeting' | 'runId' | 'isLocal' | 'isGuest'>
 
 export interface RunsOptions {
   /** Meeting id of the first run. */
@@ -34,7 +37,7 @@ export interface RunsOptions {
   /** Called with the run that the script logs to in place of the resumed one. */
   onWithdrawn?: (run: string) => void
   /** @throws RankzeroError JOURNAL when no place takes a journal. */
-  open: (run: RunOfJob) => EventLog
+  open: (run: RunPlace) => EventLog
   /** Called at each look, before any run ends. */
   onLook?: () => void
 }
@@ -61,8 +64,12 @@ export class Runs {
   readonly #followed = new Set<string>()
   #firstOver = false
   #started: [SupervisorEvent, at: number] | null = null
+  /** What has happened before any rank began a run. */
+  readonly #early: [SupervisorEvent, at: number][] = []
   /** The script did not continue the run that the supervisor resumed. */
   isWithdrawn = false
+  /** Called with the directory of each later run, once it has an ID. */
+  onNamed: ((dir: string) => void) | undefined
 
   constructor(options: RunsOptions) {
     this.#options = options
@@ -125,9 +132,20 @@ export class Runs {
   started(event: SupervisorEvent): void {
     this.#started = [event, wallMs()]
     this.#options.first?.note(...this.#started)
+    this.#early.splice(0, Infinity, this.#started)
+  }
+
+  /** Gives a job that has failed without any rank a run of its own, in place of the resumed one. */
+  beginForFailure(resumed: string): void {
+    const meeting = randomBytes(16).toString('hex')
+    const run = this.#begin({ meeting, runId: null, isLocal: true, isGuest: false }, monotonicMs())
+    for (const [event, at] of this.#early) if (event.type !== 'withdrawn') run?.log.note(event, at)
+    run?.log.note({ type: 'in-place-of', run: resumed })
+    this.isWithdrawn = run !== null
   }
 
   note(event: SupervisorEvent, at?: number): void {
+    if (this.#known.length === 0) this.#early.push([event, at ?? wallMs()])
     if (['signal', 'stop-request'].includes(event.type) && this.#open().length > 0) this.look()
     const settled = this.#known.filter(({ isSettled }) => isSettled && event.type === 'signal')
       .map(({ meeting }) => this.later.get(meeting)?.log ?? this.#options.first)
@@ -141,8 +159,9 @@ export class Runs {
     const { first } = this.#options
     const last = this.#known.findLast(({ pids }) => pids.includes(pid))?.meeting
     const log = this.later.get(last ?? '')?.log ?? (this.#firstOver ? null : first)
-    if (log === null) this.note(event)
-    else log.note(event)
+    if (log === null) return this.note(event)
+    if (this.#known.length === 0) this.#early.push([event, wallMs()])
+    log.note(event)
   }
 
   /** The `StopMark` of each open run, and unless `isOpenOnly`, of the first and the last. */
@@ -182,6 +201,7 @@ export class Runs {
       one.run = one.log.runId()
       if (one.run === null) continue
       say(`run ${one.run} ${join(this.#options.dir, one.run)}`)
+      this.onNamed?.(join(this.#options.dir, one.run))
       if (this.isWithdrawn && one === this.later.values().next().value) this.#options.onWithdrawn?.(one.run)
     }
   }
@@ -205,7 +225,7 @@ export class Runs {
     return first === null || this.#firstOver ? later : [first, ...later]
   }
 
-  #begin(known: RunOfJob, now: number): LaterRun | null {
+  #begin(known: RunPlace, now: number): LaterRun | null {
     if (this.#options.first === null) return null
     try {
       const [log, { meeting, isGuest }] = [this.#options.open(known), known]

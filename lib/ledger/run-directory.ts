@@ -84,3 +84,13 @@ export function writeStatus(dir: string, status: RunStatus): void {
 /** Null: not written yet. */
 export const readStatus = (dir: string): RunStatus | null => readJson<RunStatus>(statusPath(dir))
 export const readEndpoint = (dir: string): Endpoint | null => readJson<Endpoint>(endpointPath(dir))
+
+/** The ID of the newest run below `parent` that was last served for a rendezvous ID, also after its end. */
+export function runOfMeeting(parent: string, meeting: string): string | null {
+  try {
+    const names = readdirSync(parent).sort()
+    return names.findLast((name) => readEndpoint(join(parent, name))?.meeting === meeting) ?? null
+  } catch {
+    return null
+  }
+}

@@ -7,6 +7,8 @@ export interface Holder {
   dir: string
   /** Meeting id of the first run of its job; older holders do not say it. */
   job?: string
+  /** The run had ended, and is open again only for late records. Others wait for it. */
+  passing?: true
   host: string
   pid: number
   /** ms since the epoch. */

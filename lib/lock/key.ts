@@ -26,6 +26,8 @@ export interface KeyRequest {
   /** Meeting id of the first run of the job: a run waits for one of the same job that came before it. */
   job?: string
   onCollision: 'fail' | 'wait' | 'rename'
+  /** See `Holder.passing`. It is asked at each heartbeat. */
+  isPassing?: (() => boolean) | undefined
   /** Called when a wait begins and whenever the holder changes. */
   waiting?: (holder: Holder) => void
   /** True ends a wait (the job is over): the request then fails as a collision. */
@@ -72,7 +74,7 @@ export async function acquireKey(request: KeyRequest): Promise<KeyHold> {
     // an instant to write who it is.
     const sure = holder !== null && holder.run === seen
     seen = holder?.run ?? ''
-    const isNear = holder?.run === request.run
+    const isNear = holder?.run === request.run || (holder?.passing === true && request.onCollision !== 'wait')
       || (holder?.job !== undefined && holder.job === request.job)
     if (sure && isNear) {
       // Ours from before, or our job's last run, whose ranks have ended it: it goes in a moment.
@@ -223,9 +225,9 @@ function isAbandoned(path: string, rest: Rest): boolean {
   }
 }
 
-const holderOf = ({ project, run, dir, job }: KeyRequest, key: string, since: number): Holder => ({
+const holderOf = ({ project, run, dir, job, isPassing }: KeyRequest, key: string, since: number): Holder => ({
   project, key, run, dir, ...job === undefined ? {} : { job }, host: hostName(), pid: process.pid, since,
-  beat: wallMs(),
+  beat: wallMs(), ...isPassing?.() === true && { passing: true },
 })
 
 interface FileHold { term: number; end(): void; release(): void }

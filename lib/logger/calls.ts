@@ -17,6 +17,7 @@ import { isName, stepOf } from './values/values.ts'
 type Calls = Omit<
   Run,
   | 'role' | 'resumed' | 'lastStep'
+  | 'key'
   | 'rank' | 'worldSize' | 'localRank' | 'node' | 'id' | 'dir' | 'config' | 'summary' | 'end' | 'finish'
   | 'stateDict' | 'shouldStop' | 'loadStateDict' | 'waitForId' | typeof Symbol.asyncDispose
 >
@@ -86,7 +87,7 @@ export function callsOf(
       (tags: string[]) => recorder.facts('tags', tags, () => ({ tags: [tags].flat(2) }))),
     name: any('name', [['text']],
       (text: string) => recorder.facts('name', text, () => ({ name: text }))),
-    define: any('define', [['metric'], ['reduce', 'best', 'over', 'merge', 'stepMetric']],
+    define: any('define', [['metric'], ['reduce', 'best', 'over', 'merge', 'rate', 'stepMetric']],
       (metric: never, options: never) => recorder.define(metric, options)),
     resume: any('resume', [[], ['step', 'metrics']], (options: never) => recorder.resume(options)),
   }

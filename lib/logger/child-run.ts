@@ -13,6 +13,7 @@ export class ChildRun implements Run {
   readonly localRank: number
   readonly node: string
   readonly role: string
+  readonly key: string | null
   readonly resumed: boolean
   readonly lastStep: number | null
   readonly config: Run['config']
@@ -47,7 +48,7 @@ export class ChildRun implements Run {
 
   /** `begin` opens the run that takes the records; it is called once at most. */
   constructor(
-    who: Pick<Owner, 'rank' | 'worldSize' | 'localRank' | 'role' | 'lastStep'> & { node: string },
+    who: Pick<Owner, 'rank' | 'worldSize' | 'localRank' | 'role' | 'lastStep' | 'key'> & { node: string },
     config: Run['config'], begin: () => Run, onEnd: () => void,
   ) {
     this.config = config
@@ -56,6 +57,7 @@ export class ChildRun implements Run {
     this.localRank = who.localRank
     this.node = who.node
     this.role = who.role ?? DEFAULT_ROLE
+    this.key = who.key ?? null
     this.resumed = who.lastStep !== undefined
     this.lastStep = who.lastStep ?? null
     this.#begin = begin

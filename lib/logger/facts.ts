@@ -13,16 +13,33 @@ import { readStatusAside } from './status-file.ts'
 const ANCESTORS_MAX = 64
 
 export function readFacts(): Facts {
+  const above = ancestors()
   return {
     pid: process.pid,
     procStart: procStart(process.pid),
     bootId: bootId(),
     uid: process.getuid?.() ?? 0,
-    ancestors: ancestors(),
+    ancestors: above,
     pidns: pidNamespace(),
     netns: networkNamespace(),
     ...pbsNodes(process.env),
+    ...rendezvousPort(process.env, above),
   }
+}
+
+const ENDPOINT = /\0--rdzv[-_]endpoint[=\0]([^\0]*)/
+const MASTER_PORT = /\0--master[-_]port[=\0](\d+)/
+/** Those of the c10d and the static rendezvous. */
+const DEFAULT_PORTS = ['29400', '29500']
+
+/** Ranks get another `MASTER_PORT` at each restart, so only torchrun's options name a lasting one. */
+function rendezvousPort(env: Env, above: readonly ProcessFact[]): Pick<Facts, 'rendezvousPort'> {
+  if ((env.TORCHELASTIC_MAX_RESTARTS ?? '0') === '0') return {}
+  const commands = above.map(({ pid }) => procFile(`${pid}/cmdline`)).join('\n')
+  const endpoint = ENDPOINT.exec(commands)?.[1] ?? env.PET_RDZV_ENDPOINT
+  const master = MASTER_PORT.exec(commands)?.[1] ?? env.PET_MASTER_PORT
+  const port = endpoint ? /:(\d+)$/.exec(endpoint)?.[1] : master
+  return port === undefined || DEFAULT_PORTS.includes(port) ? {} : { rendezvousPort: port }
 }
 
 function pbsNodes({ PALS_APID, PMI_SIZE, PBS_NODEFILE }: Env): Pick<Facts, 'pbsNodes'> {

@@ -4,8 +4,9 @@
  * After `end()`, init() begins the next run (rank/job.ts). A child that inherited its parent's rank logs into
  * its parent's run, or, if it names another experiment or config, into one of its own (child-run.ts).
  */
+import { getCallSites } from 'node:util'
 import { isMainThread } from 'node:worker_threads'
-import { wallMs } from '../base/clock.ts'
+import { findSetting } from '../config/find.ts'
 import { hostName, pinHostName } from '../base/platform.ts'
 import {
   ARGUMENT, configDigest, identify, type Identity, isOwnedTuple, isPool, isSeparateFrom, meetingId, namedOf,
@@ -32,15 +33,31 @@ import { SilentRun } from './silent-run.ts'
 import { stageOf } from './selection/stages.ts'
 import type { InitOptions, Run } from './types.ts'
 import { environmentOf, isFirst, programOf, trialOf, whereTo, type Where } from './selection/where.ts'
-import { sayLine } from './worker-run.ts'
+import { sayLine, WorkerRun } from './worker-run.ts'
 
 const SEPARATE =
   'this process specifies a different run than its parent process, so it logs to a separate run.'
 
-let open: { run: Run; options: string; warned: boolean } | null = null
+/** A call of `init()`. `site`: its file and line. */
+interface Call { site: string; name: string; config: string }
+
+let open: { run: Run; options: string; warned: boolean; call: Call } | null = null
+let hasSuperseded = false
+
+function callOf({ name, config, rank }: InitOptions): Call {
+  const [, , caller] = getCallSites(3, { sourceMap: false })
+  // The members of a pool share their run.
+  const site = caller === undefined || rank === 'auto' ? '' : `${caller.scriptName}:${caller.lineNumber}`
+  return { site, name: namedOf({ name }), config: configDigest(safely(() => plain(config ?? {}))) }
+}
+
+/** Whether the line that opened the run now asks for another training, as in a loop without `end()`. */
+const repeats = (call: Call, opener: Call): boolean => call.site !== '' && call.site === opener.site
+  && (namesAnother(call.name, opener.name) || !['', opener.config].includes(call.config))
 
 /**
- * Starts a run, or returns the open run of this process. After `end()`, it starts the next run. A child
+ * Starts a run, or returns the open run of this process. After `end()`, it starts the next run. With a world
+ * size of 1, so does a call from the same line with another config or name, once values were logged. A child
  * process or worker thread joins its parent's run, unless it passes a different project, name, key or config.
  * Processes and threads of world size 1 that run at the same time get one run each. If no journal can be
  * created, `init()` warns on stderr, counts logged values as lost, and retries every 2 s.
@@ -57,6 +74,15 @@ export function init<Config extends object = Record<string, unknown>>(
 export function init(options?: InitOptions): Run
 export function init(options: InitOptions = {}): Run {
   const given = JSON.stringify(safely(() => plain(options))) ?? ''
+  const call = callOf(options ?? {})
+  if (open?.run.worldSize === 1 && WorkerRun.hasValues(open.run) && repeats(call, open.call)) {
+    if (!hasSuperseded) {
+      sayLine(0, 'init() was called from the same line with another config or name, so it starts a new run. '
+        + 'To continue the open run instead, use currentRun().')
+    }
+    hasSuperseded = true
+    void open.run.end()
+  }
   if (open !== null) {
     if (given !== open.options && Object.keys(options ?? {}).length > 0 && !open.warned) {
       open.warned = true
@@ -66,7 +92,7 @@ export function init(options: InitOptions = {}): Run {
     return open.run
   }
   const run = start(options ?? {})
-  open = { run, options: given, warned: false }
+  open = { run, options: given, warned: false, call }
   return run
 }
 
@@ -83,7 +109,8 @@ function start(options: InitOptions): Run {
   if (isWindows) say('Windows is not supported: nothing is recorded. Use Linux or macOS, or WSL.')
   if (isWindows || isDisabled(options, env, say)) {
     const { meeting } = meetingId(env, facts, identity)
-    return new DisabledRun(meeting, { ...identity, node: who.node }, close, givenConfig(options))
+    const key = keyOf(who, options)
+    return new DisabledRun(meeting, { ...identity, node: who.node, key }, close, givenConfig(options))
   }
   const above = parseOwner(env, facts)
   // In the main thread our own mark is of a run that is over.
@@ -111,6 +138,9 @@ function start(options: InitOptions): Run {
   const pooled: Who = { ...me, identity: { ...identity, pool: true, source: ARGUMENT } }
   return begin(pooled, where, options)
 }
+
+const keyOf = ({ env }: Who, { key }: InitOptions): string | null =>
+  readSettings({ key }, env, () => {}).key.value
 
 const withMesh = (who: Who, { mesh }: InitOptions): Who =>
   ({ ...who, mesh: parseMesh(mesh, who.identity.pool ? null : who.identity.worldSize) })
@@ -157,16 +187,16 @@ function childOf(who: Who, owner: Owner, options: InitOptions): Run {
     const trial = { ...who, identity: { ...who.identity, ...alone } }
     return begin(trial, trialOf(trial, owner), options)
   }
-  const since = wallMs()
   const opened = (): Run => {
-    if (isParents) return openChild(who, owner, options, since)
+    if (isParents) return openChild(who, owner, options)
     who.say(SEPARATE)
     return begin(who, programOf(who, owner), options)
   }
   // It may throw, which log() must not.
   if (!isParents && (options.resume ?? options.forkFrom ?? options.forkStep) !== undefined) return opened()
   const lastStep = isParents ? owner.lastStep : undefined
-  return new ChildRun({ ...owner, node: who.node, lastStep }, givenConfig(options), opened, close)
+  const key = isParents ? owner.key : keyOf(who, options)
+  return new ChildRun({ ...owner, node: who.node, lastStep, key }, givenConfig(options), opened, close)
 }
 
 function begin(who: Who, where: Where, given: InitOptions): Run {
@@ -182,6 +212,10 @@ function begin(who: Who, where: Where, given: InitOptions): Run {
       + 'or set MASTER_ADDR and MASTER_PORT for all of them.')
   }
   if (identity.source !== ARGUMENT) tellIgnored(identity, say)
+  if (identity.rank === 0 && findSetting('onHang', { env, onInvalid: () => {} }).value === 'abort') {
+    say("onHang is 'abort', but only Python ranks with a process group can be aborted. "
+      + 'A Node rank that stops is reported, and the job keeps running. Give the job a time limit instead.')
+  }
   if (identity.rank === 0 && identity.source !== ARGUMENT) tellConflicts(who)
   const resume = resumeRequest(options, env, settings, identity.pool === true)
   const fork = forkRequest(options, isFirst(where) ? env : {})

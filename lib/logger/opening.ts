@@ -61,10 +61,13 @@ export function openWorker(
   }
   const { overflowCap } = settings
   const journal = openJournal({ origin, env, overflowCap, localWorldSize: localWorldSize ?? worldSize, say })
+  // The --key of `rankzero run` overrides the script's.
+  const key = (isFirst(where) && env.RANKZERO_RUN_KEY)
+    || (found.labels?.key ?? settings.key.value ?? found.storedKey ?? null)
   const before = process.env.RANKZERO_OWNER
   process.env.RANKZERO_OWNER = formatOwner({
     pid: facts.pid, rank, worldSize, localRank, meeting, instance: origin.instance, job, named,
-    dir: settings.dir, role, pool, lastStep: lastStep ?? undefined, config: where.config,
+    dir: settings.dir, role, pool, lastStep: lastStep ?? undefined, config: where.config, key,
   })
   tellRun(where, identity, named, found.run, null)
   if (found.run !== null) addOpenedRun(settings.dir, found.run)
@@ -83,7 +86,7 @@ export function openWorker(
   })
   const opened = new WorkerRun({
     rank, worldSize, localRank, role, node, dir: settings.dir, run, resumed, lastStep, mesh: who.mesh ?? null,
-    meeting: isPeer ? where.root : meeting, continuation: found.continuation,
+    meeting: isPeer ? where.root : meeting, continuation: found.continuation, key,
     open: {
       ...openBody(identity, settings, options, say), ...request, ...found.labels, ...runtime && { runtime },
     },
@@ -106,10 +109,8 @@ export function openWorker(
 
 /**
  * A further journal of the parent's run, for the parent's rank. Nobody waits for it at the exit.
- *
- * @param since The time of its `init()`, which may be long before its first record.
  */
-export function openChild(who: Who, owner: Owner, options: InitOptions, since: number): WorkerRun {
+export function openChild(who: Who, owner: Owner, options: InitOptions): WorkerRun {
   const { env, node, say } = who
   const cli = findCli(env, say)
   const { rank, worldSize, localRank, meeting, instance, role, pool, dir, job } = owner
@@ -135,10 +136,10 @@ export function openChild(who: Who, owner: Owner, options: InitOptions, since: n
   const tags = tagsOf(options, say)
   const opened = new WorkerRun({
     rank, worldSize, localRank, role, node, dir, run: null, exitTimeoutMs: EXIT_TIMEOUT_MS, capture: false,
-    open: { source: 'child', since, ...own && { config: own } },
+    open: { source: 'child', ...own && { config: own } },
     described: tags.length > 0 ? { tags } : {},
     config: givenConfig(options), isSupervised: () => true, onEnd: () => {},
-    meeting: owner.meeting,
+    meeting: owner.meeting, key: owner.key,
     isPod: false, resumed: owner.lastStep !== undefined, lastStep: owner.lastStep ?? null,
   }, journal, keeper)
   setOpenRun({ named: undefined, dir: () => opened.dir, isChild: true })
@@ -154,6 +155,7 @@ function originOf(
     pid: facts.pid, procStart: facts.procStart, startedAt: wallMs(), dir, cli: cli ? JSON.stringify(cli) : '',
     rewindRules: 3,
     propagatesNonfinite: true,
+    mergeRules: 2,
   }
 }
 

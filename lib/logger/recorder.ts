@@ -237,6 +237,10 @@ export class Recorder {
     })
   }
 
+  get hasValues(): boolean {
+    return !this.#shapes.steps.isEmpty || !this.#counted.isEmpty || this.#assigned.size > 0
+  }
+
   /** After the end, the state has only its time. */
   checkpoint(states: States): string {
     if (!states.hasPeers || this.#unplaced?.state.step != null) this.#place()

@@ -10,6 +10,7 @@ export class SilentRun implements Run {
   readonly localRank: number
   readonly node: string
   readonly role: string
+  readonly key: string | null
   readonly resumed = false
   readonly lastStep = null
   readonly id: string | null = null
@@ -43,7 +44,9 @@ export class SilentRun implements Run {
   readonly finish: Run['finish'] = () => this.end()
 
   constructor(
-    who: { rank: number; worldSize: number; localRank: number; node: string; role?: string },
+    who: {
+      rank: number; worldSize: number; localRank: number; node: string; role?: string; key?: string | null
+    },
     onEnd: () => void, config: Run['config'],
   ) {
     this.config = config
@@ -52,6 +55,7 @@ export class SilentRun implements Run {
     this.localRank = who.localRank
     this.node = who.node
     this.role = who.role ?? DEFAULT_ROLE
+    this.key = who.key ?? null
     let ended = false
     this.end = () => {
       if (!ended) onEnd()

@@ -268,6 +268,8 @@ export type Classes = Iterable<number | bigint | boolean | string> | Tensor
 export interface Run<Config extends object = Record<string, unknown>> {
   /** Role of this process, or `default`. */
   readonly role: string
+  /** The key that this run was given, or null. Every node has it at once, as for a checkpoint. */
+  readonly key: string | null
   /** Whether this process continues a run that existed before its launch. */
   readonly resumed: boolean
   /**

@@ -38,6 +38,7 @@ export interface RunFacts {
   localRank: number
   /** Absent for the default role. */
   role?: string
+  key?: string | null | undefined
   resumed?: boolean
   lastStep?: number | null
   continuation?: Continuation | undefined
@@ -80,6 +81,7 @@ export class WorkerRun implements Run {
   readonly localRank: number
   readonly node: string
   readonly role: string
+  readonly key: string | null
   readonly resumed: boolean
   readonly lastStep: number | null
   readonly config: Run['config']
@@ -135,6 +137,7 @@ export class WorkerRun implements Run {
     this.localRank = facts.localRank
     this.node = facts.node
     this.role = facts.role ?? DEFAULT_ROLE
+    this.key = facts.key ?? null
     this.resumed = facts.resumed ?? false
     this.lastStep = facts.lastStep ?? null
     recorder.startAt(this.lastStep === null ? facts.open.forkStep : this.lastStep + 1)
@@ -199,6 +202,11 @@ export class WorkerRun implements Run {
   get dir(): string | null {
     const { id } = this
     return id === null ? null : join(this.#facts.dir, id)
+  }
+
+  /** Whether the script has logged or assigned a value. */
+  static hasValues(run: Run): boolean {
+    return run instanceof WorkerRun && run.#recorder.hasValues
   }
 
   get summary(): Summary {

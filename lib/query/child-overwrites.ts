@@ -1,8 +1,8 @@
-/** Finds the metrics in which concurrent processes of one rank replace each other's values. */
+/** Finds the metrics in which a rank's process and its children replace each other's values. */
 import { present, valueAt } from '../base/assert.ts'
 import type { Ledger } from '../ledger/index.ts'
 import type { State } from '../state/index.ts'
-import { areKin, isAccepted } from '../state/membership/members.ts'
+import { isAccepted } from '../state/membership/members.ts'
 import { rankOf, type Family, type Member, type Metric, type Track } from '../state/model.ts'
 import { passOf } from '../state/rewinds/passes.ts'
 import { limitOf } from '../state/rows/surviving.ts'
@@ -18,37 +18,21 @@ interface Logged {
 const isMerged = (member: Member): boolean =>
   member.launch !== null && isAccepted(member) && !member.isStandby && !member.isInherited
 
-/** A child opens its journal only when it first logs. */
-function sinceOf(member: Member): number {
-  const since = member.unpack().open?.['since']
-  return typeof since === 'number' ? since : member.startedAt
-}
+const areRivals = (a: Member, b: Member): boolean =>
+  a !== b && a.launch === b.launch && (a.isChild || b.isChild)
 
-/** The last record stands for the end, which the agent may notice much later. */
-const untilOf = (member: Member): number => member.lastTime ?? member.startedAt
-
-const areConcurrent = (a: Member, b: Member): boolean =>
-  a.launch === b.launch &&
-  (a.isChild || b.isChild) &&
-  (areKin(a, b) || (sinceOf(a) < untilOf(b) && sinceOf(b) < untilOf(a)))
-
-const mayShareSteps = ({ steps: a }: Track, { steps: b }: Track): boolean =>
-  a.ceiling(0) <= b.top && b.ceiling(0) <= a.top
-
-/** Each is compared only with those that were still there, because a job may start thousands of children. */
-function hasConcurrent(all: readonly Logged[]): boolean {
+/** Each is compared only with those whose steps it reaches, because a job may start thousands of children. */
+function mayShareSteps(all: readonly Logged[]): boolean {
   let active: Logged[] = []
-  for (const next of all.toSorted((a, b) => sinceOf(a.member) - sinceOf(b.member))) {
-    active = active.filter(({ member }) => !member.isChild || untilOf(member) > sinceOf(next.member))
-    const isRival = ({ member, track }: Logged): boolean =>
-      member !== next.member && areConcurrent(member, next.member) && mayShareSteps(track, next.track)
-    if (active.some(isRival)) return true
+  for (const next of all.toSorted((a, b) => a.track.steps.ceiling(0) - b.track.steps.ceiling(0))) {
+    active = active.filter(({ track }) => track.steps.top >= next.track.steps.ceiling(0))
+    if (active.some(({ member }) => areRivals(member, next.member))) return true
     active.push(next)
   }
   return false
 }
 
-/** The families that concurrent processes among `members` may have logged at one step. It reads no values. */
+/** The families that two `members` of one rank may have logged at one step. It reads no values. */
 export function contestedFamilies(members: readonly Member[]): Set<Family> {
   const parents = new Set(members.filter(({ isChild }) => isChild).map(rankOf))
   const candidates = members.filter((one) => one.rank !== null && parents.has(one.rank) && isMerged(one))
@@ -60,7 +44,7 @@ export function contestedFamilies(members: readonly Member[]): Set<Family> {
         .flatMap((track) => track.shape.families.map((family) => ({ family, member, track }))),
     )
     for (const [family, all] of Map.groupBy(logged, (one) => one.family)) {
-      if (!contested.has(family) && hasConcurrent(all)) contested.add(family)
+      if (!contested.has(family) && mayShareSteps(all)) contested.add(family)
     }
   }
   return contested
@@ -104,8 +88,8 @@ function firstOverwriter(metric: Metric, all: readonly Records[]): Member | null
       const value = valueAt(values, i)
       if (step > limitOf(metric.family, member, passOf(member, valueAt(seqs, i)))) continue
       const holder = holders.get(step)
-      const isChanged = holder !== undefined && holder.member !== member && !Object.is(holder.value, value)
-      if (isChanged && areConcurrent(holder.member, member)) return member
+      if (holder !== undefined && areRivals(holder.member, member) && !Object.is(holder.value, value))
+        return member
       holders.set(step, { member, value })
     }
   }

@@ -90,7 +90,7 @@ export class RateReader {
         if (row % SUMMARY_SLICE_ROWS === 0) yield
         sample = sampleOf(sample, order, columns, ranks, row)
         const value = valueOf(sample, reduce(sample), metrics.viewOf(count))
-        const readings = readingsAt(order, row, this.#state.rates)
+        const readings = readingsAt(order, row, sample.values, this.#state.rates)
         const { time } = present(readings[0], 'a row has a record')
         if (value !== null) yield { step, count: value, time, readings }
       }
@@ -142,12 +142,18 @@ export class RateReader {
   }
 }
 
-function readingsAt({ records, starts, of, at }: Order, row: number, rates: Rates): Reading[] {
+function readingsAt(
+  { records, starts, of, at }: Order,
+  row: number,
+  values: Float64Array,
+  rates: Rates,
+): Reading[] {
   const readings: Reading[] = []
   for (let entry = valueAt(starts, row); entry < valueAt(starts, row + 1); entry++) {
     const { member, seqs, times } = present(records[valueAt(of, entry)], 'an entry has its records')
     const i = valueAt(at, entry)
-    readings.push({ member, pass: rates.passOf(member, valueAt(seqs, i)), time: valueAt(times, i) })
+    const [pass, value] = [rates.passOf(member, valueAt(seqs, i)), valueAt(values, readings.length)]
+    readings.push({ member, pass, time: valueAt(times, i), value })
   }
   return readings
 }

@@ -1,9 +1,10 @@
 /**
- * Recomputes the last and the best row of metrics from the ledger, after a rewind or a late value has changed
- * closed rows. The state keeps no values of closed rows, so it cannot do that itself.
+ * Recomputes the last row, the best row and the aggregate of metrics from the ledger, after a rewind or a
+ * late value has changed closed rows. The state keeps no values of closed rows, so it cannot do that itself.
  */
 import type { Ledger } from '../ledger/index.ts'
 import { jsonNumber } from '../record/index.ts'
+import { mapValues, withRow, type Aggregate } from '../state/rows/aggregates.ts'
 import { betterOf } from '../state/rows/best.ts'
 import type { State } from '../state/index.ts'
 import { SNAPSHOT_VALUES_MAX } from '../state/limits.ts'
@@ -31,9 +32,8 @@ interface Reading {
 
 /** A `summary` note's body, as of the last entry applied. It yields often; `state` may move on meanwhile. */
 export function* summarize(ledger: Ledger, state: State): Generator<void, SummaryBody> {
-  const { metrics } = state.inside()
-  const { pos } = state
-  const stale = [...state.summaries.stale.keys()]
+  const { pos, summaries } = state
+  const stale = [...summaries.stale.keys()]
   const families = new Set(stale.map(({ family }) => family))
   const copies = new Map([...families].map((family) => [family, family.sealed.copy()]))
   const sealed = new Map(stale.map((metric) => [metric, copies.get(metric.family)!]))
@@ -43,14 +43,14 @@ export function* summarize(ledger: Ledger, state: State): Generator<void, Summar
   const reading = { ledger, state, pos, sealed, found }
   // All rows of a long run take many readings. Without a best value, the last row is enough.
   const lastOnly = new Map<Metric, number>()
-  const withoutBest = stale.filter((metric) => metrics.bestOf(metric) === null)
+  const withoutBest = stale.filter((metric) => !summaries.needsRows(metric))
   for (const [family, ofFamily] of Map.groupBy(withoutBest, (metric) => metric.family)) {
     const step = lastStepOf(sealed.get(ofFamily[0]!)!, survivors(family, 0))
     for (const metric of ofFamily) lastOnly.set(metric, metric.shown ? step : -1)
     yield
   }
-  const withRow = withoutBest.filter((metric) => lastOnly.get(metric)! >= 0)
-  yield* read(reading, withRow, new Set(lastOnly.values()))
+  const withLast = withoutBest.filter((metric) => lastOnly.get(metric)! >= 0)
+  yield* read(reading, withLast, new Set(lastOnly.values()))
   // Metrics with a best value, and any whose last row was not at the expected step.
   const isLeft = (metric: Metric): boolean => (found.get(metric)!.last?.step ?? -1) !== lastOnly.get(metric)
   yield* read(reading, stale.filter(isLeft))
@@ -75,6 +75,7 @@ function* read(
   const { members, metrics, timeline } = state.inside()
   let sample = newSample(64)
   // Readers also show metrics that status.json has no room for, and a run table needs the declared ones.
+  const aggregates = new Map<Metric, Aggregate>()
   let spareValues = SNAPSHOT_VALUES_MAX
   for (let from = 0; from < Infinity;) {
     const options = { from, bytesMax: SUMMARY_BYTES_MAX, ...(only && { only }) }
@@ -86,19 +87,22 @@ function* read(
       const ranks = ranksOf(winners.records)
       for (const metric of ofFamily) {
         const [summary, how] = [found.get(metric)!, metrics.bestOf(metric)]
+        const isAggregated = metrics.summaryKindsOf(metric).length > 0
         const order = withMerged(winners, metric, { metrics })
         const columns = columnsOf(order.records, metric)
         const isDiscarded = discardedScores(timeline, metric)
         const counts = (step: number, row: number): boolean =>
           sealed.get(metric)!.has(step) &&
           (isDiscarded === null || !sourcesAt(order, row).every((source) => isDiscarded(step, source)))
-        for (let row = 0; how !== null && row < order.steps.length; row++) {
+        for (let row = 0; (how !== null || isAggregated) && row < order.steps.length; row++) {
           if (row % SUMMARY_SLICE_ROWS === 0) yield
           const step = order.steps[row]!
           if (!counts(step, row)) continue
           sample = sampleOf(sample, order, columns, ranks, row)
           const value = valueOf(sample, reduce(sample), metrics.viewOf(metric))
-          summary.best = betterOf(summary.best, step, value, how)
+          if (how !== null) summary.best = betterOf(summary.best, step, value, how)
+          if (isAggregated && value !== null)
+            aggregates.set(metric, withRow(aggregates.get(metric) ?? null, step, value))
         }
         const row = order.steps.findLastIndex(counts)
         if (row < 0 || !(metric.shown || (how !== null && spareValues > 0))) continue
@@ -113,4 +117,6 @@ function* read(
     }
     from = collector.upTo
   }
+  for (const [metric, aggregate] of aggregates)
+    found.get(metric)!.aggregate = mapValues(aggregate, jsonNumber)
 }

@@ -23,7 +23,7 @@ export interface Start {
   nodes: number
   /** torchrun's restart count; null under other launchers. */
   restarts: number | null
-  /** Under torchrun: the local rank, and the process that torchrun has started for it. */
+  /** Under torchrun: its place on the node, and the process that torchrun has started for it. */
   worker: string
   /** Workers join its launch while the others keep running, so their ranks and world sizes may not fit. */
   elastic?: boolean
@@ -90,6 +90,8 @@ export function startOf(env: Env, facts: Facts, identity: Identity, isSupervised
   // The error file is in a directory that torchrun creates once, and needs no /proc.
   const directory = isElastic ? /^(.+)\/attempt_/.exec(env.TORCHELASTIC_ERROR_FILE ?? '')?.[1] : undefined
   const count = env.TORCHELASTIC_RESTART_COUNT ?? ''
+  // With --virtual-local-rank, LOCAL_RANK is always 0. RANK changes when torchrun numbers its nodes anew.
+  const slot = identity.rank % (local || worldSize)
   return {
     id,
     master: id === '' ? masterOf(env) : '',
@@ -97,7 +99,7 @@ export function startOf(env: Env, facts: Facts, identity: Identity, isSupervised
     node: local === worldSize ? 0 : nodeRank,
     nodes: nodesOf(env, { ...identity, localWorldSize: local }, isSupervised),
     restarts: /^[0-9]{1,9}$/.test(count) ? Number(count) : isElastic ? 0 : null,
-    worker: isElastic && above !== null ? `${identity.localRank} ${workerBelow(above, facts)}` : '',
+    worker: isElastic && above !== null ? `${slot} ${workerBelow(above, facts)}` : '',
     elastic: id !== '' && elasticLaunchOf(env, identity) !== null,
   }
 }

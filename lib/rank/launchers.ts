@@ -57,8 +57,15 @@ function slurmLocalWorld(env: Env): number | null {
 const fluxLocalWorld = (env: Env): number | null =>
   env.FLUX_JOB_NNODES === '1' ? wholeNumber(env.FLUX_JOB_SIZE) : null
 
-/** In PMIx mode, PALS tells only how many ranks this node has. Jobs usually fill all their nodes equally. */
-const palsWorld = (env: Env, { pbsNodes = NaN }: Facts): number => wholeNumber(env.PALS_LOCAL_SIZE) * pbsNodes
+/** In PMIx mode, PALS tells only how many ranks this node has, so the script's own variables come first. */
+function palsWorld(env: Env, { pbsNodes = NaN }: Facts): number {
+  if (env.PALS_WORLD_SIZE !== undefined) return wholeNumber(env.PALS_WORLD_SIZE)
+  const guess = wholeNumber(env.PALS_LOCAL_SIZE) * pbsNodes
+  const exported = wholeNumber(env.WORLD_SIZE)
+  // A launcher below PALS sets WORLD_SIZE for its own workers.
+  const isNested = env.TORCHELASTIC_RUN_ID !== undefined || (env.RANK ?? env.PALS_RANKID) !== env.PALS_RANKID
+  return !isNested && exported <= guess && wholeNumber(env.PALS_RANKID) < exported ? exported : guess
+}
 
 export const NO_PALS_SIZE =
   'PMI_SIZE is unset, and PALS_LOCAL_SIZE and PBS_NODEFILE give no world size that fits'

@@ -109,14 +109,18 @@ const hasAllRanks = (identity: Identity): boolean =>
 
 /**
  * Scripts often hard-code `--rdzv-id`. So if `--max-restarts` is 0, the launcher's process is added if it has
- * all ranks, and otherwise the master's port. The nodes of one job may spell its host differently.
+ * all ranks, and otherwise the master's port. With restarts, the port of the rendezvous is added. The nodes
+ * of one job may spell its host differently.
  *
  * An elastic job can still gain nodes, because torchrun does not count that as a restart. It then gets a
  * second run, unless it has a wrapper or a key.
  */
 function elasticId(env: Env, facts: Facts, identity: Identity): string {
   const [name, launcher] = [env.TORCHELASTIC_RUN_ID ?? '', launcherAbove(facts)]
-  if (env.TORCHELASTIC_MAX_RESTARTS !== '0' || UNNAMED_RENDEZVOUS.test(name)) return name
+  if (UNNAMED_RENDEZVOUS.test(name)) return name
+  // No other node can find the port 0, which stands for any free one.
+  const mayGrow = env.TORCHELASTIC_MAX_RESTARTS !== '0' && facts.rendezvousPort !== '0'
+  if (mayGrow) return [name, facts.rendezvousPort ?? []].flat().join(' ')
   if (launcher === null || !hasAllRanks(identity)) return `${name} ${env.MASTER_PORT ?? ''}`
   return `${name} ${spelled(launcher, facts)}`
 }
@@ -159,7 +163,7 @@ export function launcherAbove(facts: Facts): ProcessFact | null {
 }
 
 /** PID 1 also adopts unrelated orphans, so it counts only under the name of a training script. */
-const INTERPRETER = /^(python[0-9.]*|pt_main_thread|node|MainThread)$|\.py$/
+const INTERPRETER = /^(python[0-9.]*t?|pt_main_thread|node|(node-)?MainThread)$|\.py$/
 
 /** Whether a process may be one that starts ranks; names such as `tmux: server` count by their first word. */
 function isProgram({ pid, name }: ProcessFact): boolean {

@@ -27,6 +27,8 @@ export interface Facts {
   netns?: number
   /** How many hosts PBS_NODEFILE lists. It is read only if PALS has set no PMI_SIZE. */
   pbsNodes?: number
+  /** The port in the options of a torchrun above that may restart its ranks; absent for its default. */
+  rendezvousPort?: string
 }
 
 export interface Claim {

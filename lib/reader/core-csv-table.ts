@@ -1,12 +1,13 @@
 /** Parses the file of a logged table, for the dashboard and for `RunReader.table()`. Pure. */
-import { csvRows, delimiterOf, type Delimiter } from '../record/csv.ts'
+import { cleanNumbers, isGrouped, withoutBlankLines, withoutSpacing } from '../record/csv-numbers.ts'
+import { csvRows, delimiterOf, parseCsv, type Delimiter } from '../record/csv.ts'
 import { numberOf } from './core-filter-fields.ts'
 
 export interface CsvTable {
   head: string[]
   rows: string[][]
-  /** Spreadsheets separate cells with semicolons where numbers have a decimal comma. */
-  hasDecimalComma?: true
+  /** The columns whose cells only look like numbers. Absent if there are none. */
+  textColumns?: number[]
 }
 
 /** The cells stay text, because JSON can carry neither big integers nor NaN to Python. Null is empty. */
@@ -16,21 +17,33 @@ export interface TypedColumn {
   cells: (string | null)[]
 }
 
-export const cellNumber = (cell: string, hasDecimalComma = false): number | null =>
-  numberOf(hasDecimalComma ? cell.replace(',', '.') : cell)
+/** Where `run.table()` has kept numbers as text, by quoting a cell that needs no quotes. */
+function quotedColumns(text: string): Set<number> {
+  const columns = new Set<number>()
+  if (!/"\s*[-+]?\d+\.\d{3}\s*"/.test(text)) return columns
+  for (const row of parseCsv(text, ',', () => ''))
+    for (const [at, cell] of row.entries()) if (isGrouped(cell)) columns.add(at)
+  return columns
+}
 
 /**
  * @param isWhole False if `content` is only the start of the file, whose last line is then incomplete.
- * @param known The delimiter. If omitted, it is detected.
+ * @param format `stored`: `run.table()` has written it. Otherwise it is a user's file, with this delimiter or
+ *   one that is detected.
  */
-export function parseTable(content: string, isWhole: boolean, known?: Delimiter): CsvTable {
+export function parseTable(content: string, isWhole: boolean, format?: Delimiter | 'stored'): CsvTable {
   const body = content.replace(/^sep=[,;\t]\r?\n/, '')
   const text = isWhole && /[^\r\n]/.test(body.slice(-1)) ? `${body}\n` : body
-  const delimiter = known ?? delimiterOf(text)
-  const isNumber = (cell: string): boolean => cellNumber(cell, delimiter === ';') !== null
-  const lines = csvRows(text, Infinity, delimiter)
+  const delimiter = format === 'stored' ? ',' : (format ?? delimiterOf(text))
+  const isNumber = (cell: string): boolean => numberOf(cell) !== null
+  const lines = csvRows(format === 'stored' ? text : withoutSpacing(text, delimiter), Infinity, delimiter)
   const width = lines.reduce((most, { length }) => Math.max(most, length), 0)
-  const rows = width > 1 ? lines.filter((row) => row.length > 1 || row[0] !== '') : lines
+  const filled = width > 1 ? lines.filter((row) => row.length > 1 || row[0] !== '') : lines
+  const rows = format === 'stored' ? filled : withoutBlankLines(filled)
+  // The dashboard does not know who wrote a file. A program that quotes every cell begins with a quote.
+  const mayBeStored = format === 'stored' || (delimiter === ',' && !text.startsWith('"'))
+  const ambiguous = format === 'stored' ? [] : cleanNumbers(rows, delimiter)
+  const textColumns = [...(mayBeStored ? quotedColumns(text) : ambiguous)]
   const [first = []] = rows
   // An array that is logged without `columns` has no header. pandas numbers unnamed columns from 0.
   const isData = first.every((cell) => isNumber(cell)) && first.some((cell, at) => cell !== `${at}`)
@@ -39,7 +52,7 @@ export function parseTable(content: string, isWhole: boolean, known?: Delimiter)
     { length: width },
     (_, at) => (isData ? undefined : first[at]) ?? `Column ${at + 1}`,
   )
-  return { head, rows, ...(delimiter === ';' && { hasDecimalComma: true as const }) }
+  return { head, rows, ...(textColumns.length > 0 && { textColumns }) }
 }
 
 /** Only what programs write for a number, so that `007`, `+4930123` and the hash `12e45` stay text. */
@@ -94,10 +107,12 @@ export function joinTables<Source>(parts: readonly (readonly [Source, CsvTable])
   const joined = new Map<string, JoinedTable<Source>>()
   for (const [source, table] of filled.length > 0 ? filled : widest) {
     const names = distinctNames(table.head)
-    const key = JSON.stringify([names.toSorted(), table.hasDecimalComma])
+    const key = JSON.stringify(names.toSorted())
     const all = joined.get(key) ?? { ...table, rows: [], sources: [] }
     joined.set(key, all)
     const order = distinctNames(all.head).map((name) => names.indexOf(name))
+    const texts = (table.textColumns ?? []).map((at) => order.indexOf(at))
+    if (texts.length > 0) all.textColumns = [...new Set([...(all.textColumns ?? []), ...texts])]
     const isInOrder = order.every((from, to) => from === to)
     for (const row of table.rows) all.rows.push(isInOrder ? row : order.map((at) => row[at] ?? ''))
     all.sources.push({ source, rows: table.rows.length })
@@ -105,11 +120,9 @@ export function joinTables<Source>(parts: readonly (readonly [Source, CsvTable])
   return [...joined.values()]
 }
 
-export function typedColumns({ head, rows, hasDecimalComma }: CsvTable): TypedColumn[] {
+export function typedColumns({ head, rows, textColumns = [] }: CsvTable): TypedColumn[] {
   return distinctNames(head).map((name, at) => {
-    const texts = rows.map((row) => row[at] || null)
-    const numbers = hasDecimalComma ? texts.map((cell) => cell?.replace(',', '.') ?? null) : texts
-    const type = typeOf(numbers)
-    return { name, type, cells: type === 'text' ? texts : numbers }
+    const cells = rows.map((row) => row[at] || null)
+    return { name, type: textColumns.includes(at) ? 'text' : typeOf(cells), cells }
   })
 }

@@ -21,6 +21,9 @@ export interface ListedRun {
   project: string
   /** Empty if it has none. */
   name: string
+  /** Null if it was given none. */
+  key?: string | null
+  user?: string | null
   group: string | null
   tags: string[]
   notes: string | null
@@ -46,6 +49,8 @@ export type ColumnKind = 'field' | 'param' | 'metric' | 'last' | 'summary'
 const FIELDS = new Map<string, (run: ListedRun) => unknown>([
   ['id', (run) => run.id ?? run.run],
   ['name', (run) => run.name || null],
+  ['key', (run) => run.key ?? null],
+  ['user', (run) => run.user ?? null],
   ['project', (run) => run.project],
   ['group', (run) => run.group],
   ['tags', (run) => run.tags],
@@ -76,6 +81,8 @@ const PREFIXES = new Map<string, ColumnKind>([
 ])
 /** A name without a prefix means the first of these that any run has. */
 const PRECEDENCE: readonly ColumnKind[] = ['field', 'param', 'metric', 'summary']
+/** These are also common names of hyperparameters, which come first. */
+const LATE_FIELDS = new Set(['key', 'user'])
 
 /** Splits a column into its kind and its name. */
 export function partsOf(column: string): { kind: ColumnKind; name: string } {
@@ -136,7 +143,8 @@ export function namesOf(runs: readonly ListedRun[], kind: ColumnKind): Set<strin
 }
 
 function meaningsOf(name: string): { kind: ColumnKind; name: string; prefix: string }[] {
-  const plain = PRECEDENCE.map((kind) => ({ kind, name, prefix: '' }))
+  const kinds = LATE_FIELDS.has(name) ? [...PRECEDENCE.slice(1), 'field' as const] : PRECEDENCE
+  const plain = kinds.map((kind) => ({ kind, name, prefix: '' }))
   const [prefix = '', word = ''] = /^([a-z]+)[.:]/.exec(name) ?? []
   const kind = PREFIXES.get(word)
   return kind === undefined ? plain : [{ kind, name: name.slice(prefix.length), prefix }, ...plain]
@@ -195,7 +203,7 @@ export function numberOf(value: unknown): number | null {
 }
 
 function sortKeyOf(run: ListedRun, column: string): number | string | null {
-  if (column === 'name') return run.name || run.project || run.run
+  if (column === 'name') return run.name || run.key || run.project || run.run
   if (column === 'verdict') return { bad: 2, odd: 1, good: 0 }[run.verdict?.is ?? 'good']
   const value = fieldOf(run, column)
   if (value === undefined || value === null || (Array.isArray(value) && value.length === 0)) return null

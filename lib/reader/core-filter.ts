@@ -214,9 +214,10 @@ const searchTexts = new WeakMap<ListedRun, string>()
 function searchTextOf(run: ListedRun): string {
   let text = searchTexts.get(run)
   if (text === undefined) {
-    const { id, project, name, group, state, status, tags, notes, verdict } = run
+    const { id, project, name, key: runKey, group, state, status, tags, notes, verdict } = run
     const params = [...flattened(run.params)].map(([key, value]) => `${key}=${textOf(value)}`)
-    const parts = [id ?? run.run, project, name, group, state, status, tags, notes, verdict?.text, params]
+    const labels = [id ?? run.run, project, name, runKey, group]
+    const parts = [...labels, state, status, tags, notes, verdict?.text, params]
     text = parts.flat().join('\n').toLowerCase()
     searchTexts.set(run, text)
   }

@@ -2,7 +2,7 @@
 import type { ListedRun } from './core-filter-fields.ts'
 import { mergedParams, paramOf } from './core-params.ts'
 
-type Named = Pick<ListedRun, 'run' | 'id' | 'name' | 'project' | 'params'>
+type Named = Pick<ListedRun, 'run' | 'id' | 'name' | 'key' | 'project' | 'params'>
 
 /** Longer labels, and longer values of a hyperparameter, are shortened. */
 const [LABEL_CHARS_MAX, VALUE_CHARS_MAX] = [28, 12]
@@ -14,11 +14,13 @@ const OMITTED_CHARS_MIN = 5
 const SEPARATOR = /((?:[\s_/,]|(?<!\de)-)+)/
 
 const idOf = ({ id, run }: Named): string => id ?? run
+/** '' if it has neither a name nor a key. */
+export const titleOf = ({ name, key }: Pick<Named, 'name' | 'key'>): string => name || key || ''
 const joined = (...parts: string[]): string => parts.filter((part) => part !== '').join(' ')
 
 /**
- * A different label for each run, by ID: its name, shortened if it is long. Unnamed runs are labeled by the
- * hyperparameters that differ, if that is short, or else by the end of the ID.
+ * A different label for each run, by ID: its name or key, shortened if it is long. Other runs are labeled by
+ * the hyperparameters that differ, if that is short, or else by the end of the ID.
  *
  * @param chosen The hyperparameters to label all runs by instead.
  * @param isWhole Whether long names stay whole. Show these labels wherever they fit.
@@ -28,15 +30,15 @@ export function runLabels(
   chosen: readonly string[] = [],
   isWhole = false,
 ): Map<string, string> {
-  const labels = new Map(runs.map((run) => [run, run.name]))
+  const labels = new Map(runs.map((run) => [run, titleOf(run)]))
   const label = (run: Named): string => labels.get(run) || idOf(run).slice(-6)
   const ambiguous = (): Named[][] => [...Map.groupBy(runs, label).values()].filter(({ length }) => length > 1)
   const relabel = (some: readonly Named[], texts: readonly string[]): void =>
-    some.forEach((run, at) => labels.set(run, texts[at] || run.name))
+    some.forEach((run, at) => labels.set(run, texts[at] || titleOf(run)))
   for (const own of Map.groupBy(runs, ({ project }) => project).values()) {
-    const long = own.filter(({ name }) => !isWhole && name.length > LABEL_CHARS_MAX)
-    relabel(long, shortened(long.map(({ name }) => name)))
-    const unnamed = own.filter(({ name }) => name === '')
+    const long = own.filter((run) => !isWhole && titleOf(run).length > LABEL_CHARS_MAX)
+    relabel(long, shortened(long.map(titleOf)))
+    const unnamed = own.filter((run) => titleOf(run) === '')
     const texts = settingsOf(unnamed, [...mergedParams(unnamed).keys()], true)
     if (texts.every(({ length }) => length <= SIDEBAR_CHARS)) relabel(unnamed, texts)
   }

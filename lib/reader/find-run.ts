@@ -130,9 +130,19 @@ function atPath(dir: string, run: string): FoundRun | null {
   return path === undefined ? null : foundAt(path)
 }
 
+/** The failure of a job that was to resume a run is outdated once another job has resumed it. */
+function latestOf(runs: readonly FoundRun[]): FoundRun | undefined {
+  const last = runs.at(-1)
+  const failure = last === undefined || runs.length === 1 ? null : readStatus(last.dir)
+  const resumed = runs.findLast(({ run }) => run === failure?.inPlaceOf)
+  if (failure === null || resumed === undefined) return last
+  const launches = readStatus(resumed.dir)?.launches ?? []
+  return launches.some(({ startedAt }) => startedAt > failure.startedAt) ? resumed : last
+}
+
 function amongRuns(dir: string, run: string): FoundRun {
   const runs = run === 'latest' ? listLocalRuns(dir) : listRuns(dir)
-  const found = run === 'latest' ? runs.at(-1) : byWord(run, runs, resolve(dir))
+  const found = run === 'latest' ? latestOf(runs) : byWord(run, runs, resolve(dir))
   if (found !== undefined) return found
   if (runs.length === 0) throw noRuns(dir)
   const names = runs.slice(-3).map((one) => one.run).reverse().join(', ')

@@ -84,8 +84,8 @@ function logsAt(dir: string, name: string, step: number | null): AssetLog[] {
 
 function parsed(dir: string, { asset, member }: AssetLog): CsvTable {
   // Comet's tables have the type `asset`, and may be files of the user with any delimiter.
-  const delimiter = /\.tsv$/i.test(asset.name) ? '\t' : asset.type === 'table' ? ',' : undefined
-  return parseTable(contentOf(dir, asset, member.unpack().origin.node), true, delimiter)
+  const format = /\.tsv$/i.test(asset.name) ? '\t' : asset.type === 'table' ? 'stored' : undefined
+  return parseTable(contentOf(dir, asset, member.unpack().origin.node), true, format)
 }
 
 /** Comet's `log_table` adds no extension to a name without one. */

@@ -7,6 +7,7 @@
 import { wallMs } from '../base/clock.ts'
 import { isUnavailable, messageOf } from '../base/errors.ts'
 import { durationAt } from '../record/duration.ts'
+import { givenKeyOf } from '../record/run-id.ts'
 import { uniqueNames } from '../record/role-names.ts'
 import type { LedgerStatus } from '../query/status/status-of-ledger.ts'
 import type { BooksStatus, RoleStatus, RunStatus } from '../record/run-status.ts'
@@ -92,6 +93,8 @@ const NOTHING = {
   status: null,
   project: '',
   name: '',
+  key: null,
+  user: null,
   group: null,
   notes: null,
   tags: [],
@@ -139,6 +142,8 @@ function asSummary(found: FoundRun, shown: ShownStatus): RunSummary {
     status,
     project,
     name: name === found.run ? '' : name,
+    key: givenKeyOf(shown),
+    user: shown.user ?? null,
     group,
     notes,
     tags,

@@ -37,11 +37,15 @@ export class Viewer {
     this.#wanted = glob === undefined ? null : globMatcher(glob)
   }
 
-  /** Null: there is none yet, and nothing in the ledger. */
-  async picture(): Promise<RunStatus | null> {
+  /**
+   * Null: there is none yet, and nothing in the ledger.
+   * @param withChanges Whether to read the ledger if the stored status lists no changes of its launches.
+   */
+  async picture(withChanges = false): Promise<RunStatus | null> {
     refreshRun(this.#found.dir)
     const picture = readStatus(this.#found.dir)
-    if (!this.#needsLedger(picture)) return this.#merged(picture, null)
+    const lacksChanges = withChanges && lacksHistory(picture) && hasLedger(this.#found.dir)
+    if (!this.#needsLedger(picture) && !lacksChanges) return this.#merged(picture, null)
     const { LedgerStatus } = await import('../query/status/status-of-ledger.ts')
     return this.#merged(picture, this.#read(LedgerStatus))
   }
@@ -64,7 +68,11 @@ export class Viewer {
     if (read.fault !== null) return this.#chosen(picture)
     const omits = this.#listsAll && picture.omitted !== undefined
     const all = omits && { members: read.members, failed: read.failed, omitted: undefined }
-    return this.#chosen({ ...picture, metrics: read.metrics, ...all })
+    // What an earlier release has stored about a launch stays as it is.
+    const fromLedger = new Map(read.launches?.map((one) => [`${one.role} ${one.launch}`, one]))
+    const launches = picture.launches
+      ?.map((one) => ({ ...fromLedger.get(`${one.role} ${one.launch}`), ...one }))
+    return this.#chosen({ ...picture, metrics: read.metrics, ...launches && { launches }, ...all })
   }
 
   #read(Reader: typeof LedgerStatus): RunStatus {
@@ -86,6 +94,9 @@ export class Viewer {
     return { ...picture, metrics, metricCount: metrics.length }
   }
 }
+
+const lacksHistory = (status: RunStatus | null): boolean =>
+  status?.launches?.some(({ changes }) => changes === undefined) === true
 
 /** Whoever follows a run goes on while somebody may still begin, or take up, the work on it. */
 export class Patience {

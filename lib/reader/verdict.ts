@@ -5,8 +5,10 @@ import type { Finding } from '../record/diagnosis.ts'
 import { failureSummary, signalText } from '../record/failure-text.ts'
 import { findingSummary } from '../record/finding-text.ts'
 import { byUrgency, lastFailures, sequelOf } from '../record/findings.ts'
+import { changesTraining, changeText } from '../record/launch-history.ts'
 import { ranksOfAllRoles } from '../record/role-names.ts'
-import type { RunOutline, Verdict } from './core-outline.ts'
+import type { LaunchStatus } from '../record/run-status.ts'
+import type { Restart, RunOutline, Verdict } from './core-outline.ts'
 import { healthLines, withoutFindings } from './health-lines.ts'
 import type { ShownStatus } from './live-status.ts'
 import { durationAt } from '../record/duration.ts'
@@ -25,9 +27,19 @@ export function outlineOf(status: ShownStatus, now: number): RunOutline {
     .map(({ role, time: at, step, metrics }) => ({ role, at, step, metrics }))
   return {
     verdict: verdictOf(status, now),
-    ...(restarts.length > 0 && { restarts: restarts.map(({ role, startedAt: at }) => ({ role, at })) }),
+    ...(restarts.length > 0 && { restarts: restarts.map(restartOf) }),
     ...(rewinds.length > 0 && { rewinds }),
   }
+}
+
+/** A chart's tooltip has room for this many. */
+const CHANGES_NAMED = 3
+
+function restartOf({ role, startedAt: at, changes = [] }: LaunchStatus): Restart {
+  const all = changes.filter(changesTraining)
+  const more = all.length > CHANGES_NAMED ? [`${count(all.length - CHANGES_NAMED)} more`] : []
+  const changed = [...all.slice(0, CHANGES_NAMED).map(changeText), ...more].join(', ')
+  return { role, at, ...(changed !== '' && { changed }) }
 }
 
 export function verdictOf(status: ShownStatus, now: number): Verdict {

@@ -66,6 +66,8 @@ export interface ArtifactSaid {
   currentCall?: number
   aliases?: string[]
   metadata?: Record<string, unknown>
+  /** The tracker through whose API the script has logged it. */
+  api?: string
   /** Whether every rank gives a part; absent: what the files look like decides. */
   sharded?: boolean
   /** Absolute, on the node of the rank. */
@@ -169,6 +171,8 @@ export interface CompleteVersion extends Required<
 > {
   /** When the run logged it, ms since the epoch. */
   time: number
+  /** As in its calls. */
+  api?: string
 }
 
 /** A `run.artifact()` that failed in the call, as with a missing path or a read-only store. */

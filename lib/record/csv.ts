@@ -1,4 +1,5 @@
 /** CSV as RFC 4180 has it, which no spreadsheet runs. Python writes the same (media.py). Pure. */
+import { withoutSpacing } from './csv-numbers.ts'
 
 /**
  * What a spreadsheet takes for the beginning of a formula, also behind white space and in full width.
@@ -6,6 +7,15 @@
  */
 const FORMULA = /^'*[\s\u001C-\u001F\u0085]*[=+\-@＝＋－＠]/
 const NUMBER = /^[-+]?(Infinity|(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?)$/i
+
+/** A cell that looks like a number, and is written in quotes so that it stays text. */
+export class QuotedText {
+  readonly text: string
+
+  constructor(text: string) {
+    this.text = text
+  }
+}
 
 /** A line of one empty cell has quotes: readers skip empty lines. */
 export function csvLine(values: readonly unknown[]): string {
@@ -19,6 +29,7 @@ export function csvLine(values: readonly unknown[]): string {
  */
 export function csvCell(value: unknown): string {
   if (value === null || value === undefined) return ''
+  if (value instanceof QuotedText) return `"${value.text}"`
   const text = Object.is(value, -0) ? '-0' : String(value)
   if (typeof value !== 'string') return text
   const safe = FORMULA.test(text) && !NUMBER.test(text) ? `'${text}` : text
@@ -67,7 +78,8 @@ const SAMPLED_ROWS = 20
 export function delimiterOf(text: string): Delimiter {
   const candidates = (['\t', ';', ','] as const)
     .map((delimiter) => {
-      const rows = csvRows(text, SAMPLED_ROWS, delimiter).filter((row) => row.join('') !== '')
+      const rows = csvRows(withoutSpacing(text, delimiter), SAMPLED_ROWS, delimiter)
+        .filter((row) => row.join('').trim() !== '')
       return { delimiter, widths: rows.map(({ length }) => length) }
     })
     .filter(({ widths: [first = 0] }) => first > 1)

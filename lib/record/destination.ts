@@ -1,4 +1,4 @@
-/** Where a run goes at Comet and W&B, and what its script keeps from them. Pure. */
+/** Where a run goes at Comet and W&B, and what its script keeps from a tracker. Pure. */
 
 /** What a script has passed to its drop-in. It takes precedence over the aggregator's settings. */
 export interface TrackerChoices {
@@ -8,26 +8,30 @@ export interface TrackerChoices {
   cometOff?: string[]
   /** See backend/wandb/core-opt-outs.ts. */
   wandbOff?: string[]
+  /** `system_metrics`, if MLflow must not get them. */
+  mlflowOff?: string[]
 }
 
-export type OptOutLists = Pick<TrackerChoices, 'cometOff' | 'wandbOff'>
+const LISTS = ['cometOff', 'wandbOff', 'mlflowOff'] as const
+export type OptOutLists = Pick<TrackerChoices, (typeof LISTS)[number]>
 
-/** Without the destinations. */
-export const optOutListsOf = ({ cometOff, wandbOff }: OptOutLists): OptOutLists => ({
-  ...(cometOff && { cometOff }),
-  ...(wandbOff && { wandbOff }),
+/** Only the lists that are not empty. */
+const listsOf = (listOf: (name: keyof OptOutLists) => string[]): OptOutLists =>
+  Object.fromEntries(LISTS.map((name) => [name, listOf(name)] as const).filter(([, list]) => list.length > 0))
+
+/** Without the destinations. Invalid fields are dropped. */
+export const optOutListsOf = (choices: OptOutLists): OptOutLists => listsOf((name) => textsIn(choices[name]))
+
+/** Without the opt-outs. Invalid fields are dropped. */
+export const destinationsOf = ({ cometWorkspace, wandbEntity }: TrackerChoices): TrackerChoices => ({
+  ...(isName(cometWorkspace) && { cometWorkspace }),
+  ...(isName(wandbEntity) && { wandbEntity }),
 })
 
-/** Of the field `choices` of an `open` record. Invalid fields are dropped. */
+/** Of the field `choices` of a record. */
 export function choicesIn(value: unknown): TrackerChoices {
-  const { cometWorkspace, wandbEntity, ...lists } = (value ?? {}) as Record<string, unknown>
-  const [cometOff, wandbOff] = [textsIn(lists['cometOff']), textsIn(lists['wandbOff'])]
-  return {
-    ...(isName(cometWorkspace) && { cometWorkspace }),
-    ...(isName(wandbEntity) && { wandbEntity }),
-    ...(cometOff.length > 0 && { cometOff }),
-    ...(wandbOff.length > 0 && { wandbOff }),
-  }
+  const choices = (value ?? {}) as TrackerChoices
+  return { ...destinationsOf(choices), ...optOutListsOf(choices) }
 }
 
 const textsIn = (list: unknown): string[] =>
@@ -39,7 +43,7 @@ const isName = (value: unknown): value is string => typeof value === 'string' &&
 export function mergeChoices(earlier: TrackerChoices, later: TrackerChoices): TrackerChoices {
   const both = (name: keyof OptOutLists): string[] =>
     [...new Set([...(earlier[name] ?? []), ...(later[name] ?? [])])].sort()
-  return choicesIn({ ...later, ...earlier, cometOff: both('cometOff'), wandbOff: both('wandbOff') })
+  return { ...destinationsOf({ ...later, ...earlier }), ...listsOf(both) }
 }
 
 /** A session's note has its opt-outs beside `choices`, which the runs of some releases lack. */

@@ -68,13 +68,15 @@ export const MERGES: readonly MergeMode[] = ['last', 'mean', 'sum', 'min', 'max'
 export type Best = 'min' | 'max'
 export const BESTS: readonly Best[] = ['min', 'max']
 
+/** The statistics that wandb's `define_metric(summary=)` can select. */
+export const SUMMARY_KINDS = ['min', 'max', 'mean', 'first', 'last'] as const
+export type SummaryKind = (typeof SUMMARY_KINDS)[number]
+
 /** JSON bodies of the payload kinds. Unknown fields are kept and ignored. */
 export interface Bodies {
   open: {
     project?: string; name?: string; key?: string; source: string; config?: Record<string, unknown>
     runtime?: Runtime
-    /** Of a child process: the time of its fork or its `init()`. Earlier clients omit it. */
-    since?: number
     /** The ID by which a drop-in's script knows the run. */
     alias?: string
     /** Set by the wandb drop-in. `resumeFrom`: the last step that the script's `resume_from` keeps. */
@@ -106,6 +108,8 @@ export interface Bodies {
     metric: string; reduce?: Reduce; best?: Best; over?: string[]; merge?: MergeMode; stepMetric?: string
     /** From an integration, for an exact name. Any `reduce` that matches the name takes precedence. */
     defaultReduce?: Reduce
+    /** From the wandb drop-in. It replaces the earlier list of this name or pattern. */
+    summary?: SummaryKind[]
     rate?: true
   }
   /**
@@ -139,6 +143,8 @@ export interface Bodies {
   facts: {
     name?: string; group?: string; notes?: string; tags?: string[]; others?: Record<string, unknown>
     summary?: Record<string, unknown>; provenance?: Told
+    /** A key of the summary that the process has logged since. In wandb, that replaces its value. */
+    unassigned?: string
     /** Source files that a trainer has loaded since its `open` record. */
     sources?: string[]
     /** Why a file was refused. */
@@ -168,6 +174,8 @@ export interface Bodies {
     signal?: string
     /** SIGTERM has stopped the training, in a framework that then exits with 0. */
     interrupted?: true
+    /** An exit hook has assumed the status 0: Python shows `raise SystemExit(1)` to none. */
+    assumed?: true
   }
 }
 
@@ -218,8 +226,13 @@ export type SupervisorEvent =
     /** We sent the signal, because another worker had failed or the job was ended. */
     stopped: boolean
   }
-  /** Its script logs to another run, so this job has no part in how the run ended. */
-  | { type: 'withdrawn' }
+  /**
+   * Its script logs to another run, so this job has no part in how the run ended. With `unlessJoined`, no
+   * rank of this node has logged, and it holds only if none of another node has.
+   */
+  | { type: 'withdrawn'; unlessJoined?: true }
+  /** This run has only the failure of a job that no rank has joined, and that was to resume `run`. */
+  | { type: 'in-place-of'; run: string }
   /** A later run of the job has begun. This one may stay open, because a launch can still continue it. */
   | { type: 'followed' }
   /**
@@ -291,12 +304,19 @@ export interface Origin {
   errorFile?: string
   /** A worker of `multiprocessing.Pool`, whose ordinary end is a SIGTERM from its parent. */
   terminable?: true
+  /** It is `shared`, but logs for a rank of its own, in the launch of `parent`, which is rank 0. */
+  companion?: true
   /** A standby journal of `parent` (docs/contributing/journal.md), and no process of its own. */
   standby?: true
   /** Its calls of `resume()` and `load_state_dict()` follow today's rules. Absent for earlier clients. */
   rewindRules?: 3
   /** Its NaN and infinities reach a row's value. Absent for earlier clients, whose rows leave them out. */
   propagatesNonfinite?: true
+  /**
+   * Its summary values are reduced, and a `merge` rule of another rank applies to its first values too.
+   * Absent for earlier clients, whose runs keep their results.
+   */
+  mergeRules?: 2
   /** Absent if the process did not look up a run to continue. */
   follows?: Follows
   /** Its CUDA_VISIBLE_DEVICES. */

@@ -27,3 +27,5 @@ export const OMISSION_NAMES_MAX = 5
 export const OMISSION_NAME_CHARS_MAX = 100
 /** Metrics in status.json (1.5 MB). For a run that has more, readers replay the ledger. */
 export const SNAPSHOT_METRICS_MAX = 10_000
+/** It has room for at least this many, which is also all that earlier versions wrote. */
+export const SNAPSHOT_METRICS_MIN = 200

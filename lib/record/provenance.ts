@@ -9,6 +9,8 @@ export interface LeftOut {
 export interface MadeBy {
   /** As it can be pasted into a shell, without secrets. */
   command?: string
+  /** Its login name. */
+  user?: string
   /** Working directory. */
   directory?: string
   /** Null: the repository has none yet. */

@@ -18,9 +18,11 @@ const USER_FIELDS: ReadonlySet<string> = new Set([
 /** A reference that is listed by its URI; without a user or a query it has no place for a credential. */
 const PLAIN_REFERENCE = /^(?:file:|s3:\/\/[^/@]*(?:\/|$))[^?]*$/
 
-function paramWithoutSecrets({ key, value, divergence }: ParamStatus, known: readonly string[]): ParamStatus {
+function paramWithoutSecrets(param: ParamStatus, known: readonly string[]): ParamStatus {
+  const { key, value, reduce, divergence } = param
   const others = divergence?.map((one) => ({ ...one, value: withoutSecrets(one.value, known, key) }))
-  return { key, value: withoutSecrets(value, known, key), ...others && { divergence: others } }
+  const how = reduce && { reduce }
+  return { key, value: withoutSecrets(value, known, key), ...how, ...others && { divergence: others } }
 }
 
 /** An asset without a name of its own is named after the end of its URI, query and all. */

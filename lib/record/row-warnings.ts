@@ -49,7 +49,8 @@ export function unmatchedText(points: number, counts: number, run: string): stri
   const command = commandLine(['rankzero', 'export', '--points', run])
   return printable(
     `${parts.filter(Boolean).join(' and ')} in no row, from calls without a step that match no call of a ` +
-      `lower rank${points > 0 ? `. To list the points, run: ${command}` : ''}`,
+      'lower rank. Pass a step= that all ranks share' +
+      (points > 0 ? `. To list the points, run: ${command}` : ''),
   )
 }
 
@@ -93,7 +94,7 @@ function describe(warning: AnyRowWarning): string {
     )
   }
   return (
-    `concurrent processes of one rank logged different values at one step in ${metrics}, and charts show ` +
+    `several processes of one rank logged different values at one step in ${metrics}, and charts show ` +
     'only one of them. Omit the step, or give each child process its own metric names'
   )
 }

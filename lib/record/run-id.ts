@@ -15,3 +15,7 @@ export function timeOfRunId(name: string): number {
   const iso = name.replace(/^(\d{4})(\d\d)(\d\d)-(\d\d)(\d\d)([\d.]+)-.*/, '$1-$2-$3T$4:$5:$6Z')
   return isRunId(name) ? Date.parse(iso) : NaN
 }
+
+/** A run that was given no key has its ID as one. */
+export const givenKeyOf = ({ run, key }: { run: string; key: string }): string | null =>
+  key === run || key === '' ? null : key

@@ -4,7 +4,8 @@ import type { Omission } from './omissions.ts'
 import type { ArtifactProblem, ReferenceRead } from './artifact.ts'
 import type { CheckOff, Finding, Goodput, PhaseTimes } from './diagnosis.ts'
 import type { Failure } from './failure.ts'
-import type { Asset, CountsOf } from './index.ts'
+import type { Asset, CountsOf, Reduce } from './index.ts'
+import type { LaunchRecord } from './launch-history.ts'
 import type { Provenance } from './provenance.ts'
 import type { Continuation } from './run-state.ts'
 import type { RequestedStop } from './stop.ts'
@@ -38,6 +39,8 @@ export interface RunStatus {
   cometKey?: string
   project: string
   name: string
+  /** Who started its first launch that has recorded a user. */
+  user?: string
   /** Run directory. */
   dir: string
   /** Host of the aggregator. */
@@ -72,6 +75,8 @@ export interface RunStatus {
   ranks: number
   /** Main roles first; absent when the run has only fixed ranks of the default role. */
   roles?: RoleStatus[]
+  /** The run that its job was to resume, if that job failed before any rank had joined. */
+  inPlaceOf?: string
   /** Absent unless the run is a fork. */
   fork?: ForkStatus
   startedAt: number
@@ -107,7 +112,7 @@ export interface RunStatus {
   /** Of `run.tags`, `run.other` and `run.asset`; absent when there are none. */
   tags?: string[]
   others?: ParamStatus[]
-  /** Values that were assigned to `run.summary`; absent when there are none. */
+  /** Values of `run.summary` and of `define_metric(summary=)`; absent when there are none. */
   summary?: ParamStatus[]
   /** All are counted, the newest are listed. */
   assets?: { count: number; newest: AssetStatus[] }
@@ -213,6 +218,13 @@ export interface BackendStatus {
   shortened?: number
   /** What it rejected or was not sent, with names and reasons. Absent if nothing. */
   omissions?: Omission[]
+  /**
+   * What the run has and this backend cannot take. Histograms and matrices are counted by name. Of a file
+   * over 2 GiB, a backend gets at most the path. Absent if nothing.
+   */
+  unsupported?: {
+    versions?: number; assets?: number; largeFiles?: number; histograms?: number; confusionMatrices?: number
+  }
   /** How long (ms) the oldest row waits to be sent. */
   ageMs?: number
   /** What it took and does not show, as `sync` has looked. */
@@ -391,9 +403,12 @@ export interface MetricStatus {
   goal?: 'min' | 'max'
   /** The metric that is its x axis, if `define` declared one. */
   stepMetric?: string
+  /** Its highest step, if a rewind has abandoned that and it was not logged again. Not of `torch/*`. */
+  abandonedUpTo?: number
 }
 
-export interface LaunchStatus {
+/** A status of 0.1.0 has only the first four fields. */
+export interface LaunchStatus extends Partial<Pick<LaunchRecord, 'firstStep' | 'ending' | 'changes'>> {
   role: string
   /** From 1 within the role, in order of start. */
   launch: number
@@ -416,14 +431,16 @@ export interface RewindStatus {
 
 export interface ParamStatus {
   key: string
-  /** The value of most ranks (of the lowest rank on a tie). */
+  /** The value of most ranks (of the lowest rank on a tie), unless `reduce` is present. */
   value: unknown
+  /** In a summary: how the ranks' numbers were combined. Absent if `value` is that of every rank. */
+  reduce?: Reduce
   /** Present when ranks disagree: every value with its ranks. */
   divergence?: { value: unknown; ranks: string }[]
   /** The role that `value` and `divergence` describe; absent for the default role. */
   role?: string
   /** Further roles that have another value, or whose ranks disagree. */
-  otherRoles?: ({ role: string } & Pick<ParamStatus, 'value' | 'divergence'>)[]
+  otherRoles?: ({ role: string } & Pick<ParamStatus, 'value' | 'reduce' | 'divergence'>)[]
 }
 
 /** What the stream itself tells. Ranks are ranges as in `0-3,7`; null and empty: nothing wrong. */

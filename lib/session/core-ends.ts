@@ -6,7 +6,7 @@
  * Invariant: the first that knows is believed (docs/reference/endings.md), and what nobody knows stays
  * unknown.
  */
-import { greatest } from '../base/extremes.ts'
+import { greatest, least } from '../base/extremes.ts'
 import type { Bodies, Departure, SupervisorEvent } from '../record/index.ts'
 
 /** A worker instance, as far as the end of the run asks. Times are ms since the epoch. */
@@ -48,6 +48,8 @@ export interface Seen {
 }
 
 export interface EndFacts {
+  /** Ranks that have logged through a companion of rank 0 (`Origin.companion`). It reports no exit. */
+  companions?: readonly number[]
   worldSize: number
   /** How many supervisors the job has, as far as they know; absent: one. */
   supervisors?: number
@@ -96,6 +98,8 @@ export class Ends {
   readonly last: readonly MemberEnd[]
   /** Events since the last COMMAND began: what an earlier life of a resumed run went through is over. */
   readonly now: readonly Seen[]
+  /** When the newest attempt began, as a supervisor or the first rank that was started again shows. */
+  readonly attemptAt: number
   /** Ranks that an elastic job has lost, and has gone on without. */
   private readonly dropouts: number
   private readonly commands: readonly CommandExit[]
@@ -131,6 +135,7 @@ export class Ends {
       .filter(({ rank }) => rank < Math.max(1, worldSize))
     this.last = newest.filter((member) => !this.isDropout(member))
     this.dropouts = newest.length - this.last.length
+    this.attemptAt = Math.max(restartedAt(seen), rejoinedAt(this.last))
   }
 
   left(member: MemberEnd): Left | null {
@@ -160,6 +165,7 @@ export class Ends {
     const seen = this.now.filter(({ event }) => event.type === 'worker-exit' && !isFailure(event)
       && event.rank < worldSize && !lives.has(event.rank))
     const known = new Set(seen.map(({ event }) => (event as WorkerExit).rank))
+    for (const rank of this.facts.companions ?? []) if (rank < worldSize && !lives.has(rank)) known.add(rank)
     const missing = worldSize - last.length - this.dropouts - known.size
     if (missing <= 0 || this.commandsWell) return true
     const nodes = new Map(last.map(({ host, localWorldSize }) => [host, localWorldSize ?? 1]))
@@ -265,6 +271,22 @@ export class Ends {
     const launched = this.commandsWell && this.commands.every(({ launcher }) => launcher !== undefined)
     return { ...base, exit: cause === 'unknown' && launched ? 0 : null, signal: null, cause }
   }
+}
+
+/** When the first supervisor began its newest attempt; -Infinity if none has begun a second. */
+function restartedAt(seen: readonly Seen[]): number {
+  const starts = Map.groupBy(seen.filter(({ event }) => event.type === 'started'), ({ host }) => host)
+  const repeated = [...starts.values()].filter(({ length }) => length > 1)
+  const newest = repeated.map((all) => greatest(all.map(({ at }) => at)))
+  return newest.length === 0 ? -Infinity : least(newest)
+}
+
+/** The same by the ranks, for launchers that restart them themselves. Elastic workers come and go singly. */
+function rejoinedAt(last: readonly MemberEnd[]): number {
+  const fixed = last.filter(({ elastic }) => elastic === undefined)
+  const newest = greatest(fixed.map(({ attempt }) => attempt))
+  const starts = fixed.flatMap(({ attempt, startedAt = -Infinity }) => attempt === newest ? startedAt : [])
+  return newest > 1 ? least(starts) : -Infinity
 }
 
 /** Of the members with the host name and PID of an exit, those that the reporting supervisor had started. */

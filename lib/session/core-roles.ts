@@ -35,6 +35,9 @@ const SIGNAL_EXITS: Readonly<Record<string, number>> = {
   SIGTERM: 143,
 }
 
+export const worstStatus = (statuses: readonly (FinalStatus | undefined)[]): FinalStatus | undefined =>
+  SEVERITY.find((status) => statuses.includes(status))
+
 /** At least one role must be a main role. */
 export function runVerdict(roles: readonly RoleFacts[]): RunVerdict {
   const parts = roles.map((facts) => {
@@ -57,7 +60,7 @@ export function runVerdict(roles: readonly RoleFacts[]): RunVerdict {
     ),
   )
   const isMixed = parts.length > 1 || tolerated.length > 0
-  const worst = SEVERITY.find((status) => main.some(({ facts }) => statuses.get(facts.role) === status))!
+  const worst = worstStatus(main.map(({ facts }) => statuses.get(facts.role)))!
   const [requestedStop] = main.flatMap(({ facts }) => facts.requestedStop ?? [])
   for (const [role, status] of statuses)
     statuses.set(role, afterStop(status, roles.find((one) => one.role === role)?.requestedStop))

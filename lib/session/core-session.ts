@@ -56,6 +56,8 @@ export interface DrainFacts {
   wide: boolean
   /** `sync` serves the run: who has not come by now has nobody to bring him. */
   closing?: boolean
+  /** The run had ended before this aggregator opened it. */
+  isReopened?: boolean
   /** Last time that an agent announced somebody; -Infinity: none has yet. */
   helloAt?: number
   /** No agent is connected, so none waits for an acknowledgement. */
@@ -83,8 +85,9 @@ export function mayDrain(facts: DrainFacts): boolean {
   if (isPrompt && (!facts.wide || now - facts.lastChangeAt >= RUN_LINGER_MS)) return true
   const lingerMs = !isAllThere(facts) ? RUN_LINGER_MS : facts.deserted === true ? 0 : ACK_LINGER_MS
   if (now - Math.max(facts.lastChangeAt, helloAt) < lingerMs) return false
-  // The agent that brings what is left comes after us.
-  if (facts.closing === true && helloAt === -Infinity && now - facts.openedAt < NODE_LOST_MS) return false
+  // The agent that brings what is left, or the next job, comes after us.
+  const awaitsAgent = (facts.closing === true || facts.isReopened === true) && helloAt === -Infinity
+  if (awaitsAgent && now - facts.openedAt < NODE_LOST_MS) return false
   const patience = facts.closing ? NODE_LOST_MS : JOIN_TIMEOUT_MS
   if (facts.supervised && facts.closing !== true) return now - facts.openedAt >= patience
   const waited = now - (facts.firstJoinAt ?? facts.openedAt)

@@ -65,7 +65,7 @@ function statusOf(ends: Ends, all: readonly Failure[], stopped: StopStatus | nul
   const isBad = failed.some((failure) => !failure.recovered)
   // A launcher that stops the tasks of a failed one signals their supervisors too.
   const failedFirst = failed.some((one) =>
-    !one.recovered && one.at < (stopped?.at ?? Infinity) && !isToldToGo(one))
+    !one.recovered && one.at < (stopped?.at ?? Infinity) && !isToldToGo(one) && one.at >= ends.attemptAt)
   if (stopped?.by !== undefined && !failedFirst) return 'preempted'
   // Ctrl-C may end the training early and leave the rest of the script to do.
   if (whole && !isBad && !badly) return 'finished'
@@ -96,8 +96,11 @@ const isTellingSignal = (signal: string | null): boolean =>
 
 /** Somebody stopped the whole job past its supervisor, as scancel does: each rank left by such a signal. */
 function allToldToGo(ends: Ends): boolean {
-  return ends.last.length >= Math.max(1, ends.facts.worldSize) && ends.last.every((member) =>
-    isTellingSignal(ends.left(member)?.signal ?? null))
+  // A rank that has not joined the newest attempt tells nothing about it.
+  const current = ends.last.map((member) => ends.left(member))
+    .filter((left) => left === null || left.at >= ends.attemptAt)
+  return ends.last.length >= Math.max(1, ends.facts.worldSize) && current.length > 0
+    && current.every((left) => isTellingSignal(left?.signal ?? null))
 }
 
 interface Placed {

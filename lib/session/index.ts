@@ -13,7 +13,7 @@ import {
   acquireKey, collision, type Etcd, type Holder, type KeyHold, type KeyRequest,
 } from '../lock/index.ts'
 import {
-  choicesOfNote, mergeChoices, optOutListsOf, type OptOutLists, type TrackerChoices,
+  choicesOfNote, destinationsOf, mergeChoices, optOutListsOf, type OptOutLists, type TrackerChoices,
 } from '../record/destination.ts'
 import { checkTransition, type SessionState } from './core-session.ts'
 import type { FinalStatus } from './core-status.ts'
@@ -64,6 +64,7 @@ export interface SessionOptions {
   /** Null: the lock directory is all that guards a key. */
   lockServers: Etcd | null
   elsewhere?: KeyRequest['elsewhere']
+  isPassing?: KeyRequest['isPassing']
   /** Another run may have the key by now, and why; '': it is surely ours again. */
   unsure: (why: string) => void
 }
@@ -159,9 +160,8 @@ export class Session {
   addChoices(added: TrackerChoices): Promise<void> {
     return this.mutex.runExclusive(async () => {
       const { choices: known, state } = this.note
-      const { cometOff, wandbOff, ...destinations } = mergeChoices(choicesOfNote(this.note), added)
-      const lists = optOutListsOf({ cometOff, wandbOff })
-      const note = { ...this.note, ...known && { choices: destinations }, ...lists }
+      const all = mergeChoices(choicesOfNote(this.note), added)
+      const note = { ...this.note, ...known && { choices: destinationsOf(all) }, ...optOutListsOf(all) }
       if (state === 'ended' || isDeepStrictEqual(note, this.note)) return
       this.note = note
       await this.options.commit(note)

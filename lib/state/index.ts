@@ -42,11 +42,13 @@ import { markRestored } from './rows/restored.ts'
 import { RowStream, type TakeRows } from './rows/row-stream.ts'
 import type { CometView } from './metadata/comet-view.ts'
 import { RunMetadata } from './metadata/run-metadata.ts'
+import { summaryOf } from './metadata/run-summary.ts'
 import { SavedSteps } from './metadata/saved-steps.ts'
 import { sealsAll, sealsDue } from './rows/seal.ts'
 import { Summaries } from './rows/summaries.ts'
 import { RowWarnings } from './rows/warnings.ts'
 import { Systems } from './metadata/system-metrics.ts'
+import { isAutomaticMetric } from './rewinds/axes.ts'
 import { Timeline, type Surroundings } from './rewinds/timeline.ts'
 import type {
   Batch, BeatFacts, Cut, EndedBody, Entry, EventView, InstanceBooks, MemberView, NoteDraft, Notes,
@@ -206,6 +208,7 @@ export class State {
     const body = {
       origin, first, ledgerBefore, offset, ...more, ...this.poolRanks.assign(origin),
       ...rank !== undefined && { rank }, ...!legacy && { launches: true as const },
+      recounts: true as const,
     }
     return [{ type: 'note', at: now, kind: 'joined', body }]
   }
@@ -306,7 +309,11 @@ export class State {
       .map((metric) => {
         const view = metricView(metric, this.merge, this.catalogue, this.roster.roles.get(metric.role)!)
         const overall = this.rates.overallOf(metric)
-        return view === null || overall === null ? view : { ...view, overall }
+        const { cuts, sealed } = metric.family
+        const hasTail = view !== null && cuts !== null && sealed.top > view.step
+          && !isAutomaticMetric(metric.name)
+        const more = { ...overall !== null && { overall }, ...hasTail && { abandonedUpTo: sealed.top } }
+        return view && { ...view, ...more }
       })
       .filter((view) => view !== null)
   }
@@ -320,6 +327,10 @@ export class State {
 
   params(): ParamStatus[] {
     return this.collapsed.view(this.roster.mainRoles())
+  }
+
+  summary(): ParamStatus[] {
+    return summaryOf(this.runMetadata.assignments, this.summaries, this.catalogue)
   }
 
   /** @param activity What probes show, by role. Only a live aggregator knows it. */
@@ -369,10 +380,10 @@ export class State {
   /** For lib/query: what points and rows are named and ordered by. */
   inside(): {
     members: Members; metrics: Metrics; systems: Metrics; stream: RowStream | null; timeline: Timeline
-    merge: Pick<Merge, 'amendedAt'>
+    merge: Pick<Merge, 'amendedAt'>; params: Pick<Params, 'byLaunch'>
   } {
     const { roster: members, catalogue: metrics, systems, stream, timeline, merge } = this
-    return { members, metrics, systems: systems.metrics, stream, timeline, merge }
+    return { members, metrics, systems: systems.metrics, stream, timeline, merge, params: this.collapsed }
   }
 
   private joined(body: Notes['joined'], at: number): void {
@@ -388,12 +399,13 @@ export class State {
     else this.release(placed)
   }
 
-  private runEnded({ endedAt }: Notes['session'], at: number): void {
+  private runEnded({ endedAt, status }: Notes['session'], at: number): void {
     this.present.ended()
     this.timeline.candidates.ended()
     dropFinishedCalls(this.calls, this.roster.list)
     const members = this.roster.list.length
-    this.roster.ends.push({ at: typeof endedAt === 'number' ? endedAt : at, members })
+    const ending = typeof status === 'string' ? status : null
+    this.roster.ends.push({ at: typeof endedAt === 'number' ? endedAt : at, members, status: ending })
   }
 
   private conflict({ instance, holder }: Notes['conflict']): void {
@@ -580,6 +592,6 @@ export class State {
 
   private seal(body: SealBody, at: number): void {
     const { catalogue, merge, stream, rewound } = this
-    closeRows(body, at, { catalogue, merge, stream, rewound })
+    closeRows(body, at, { catalogue, merge, stream, rewound, summaries: this.summaries })
   }
 }

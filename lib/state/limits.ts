@@ -27,11 +27,9 @@ export const PACE_STEPS = 16
 export const PACE_MIN = 8
 /** A step is still normal if it takes this part longer than usual: half way to a straggler. */
 export const PACE_SLACK = 0.25
-export { SNAPSHOT_METRICS_MAX } from '../record/limits.ts'
-/** … fewer where metrics times ranks would exceed this many values, of 24 bytes each in the aggregator … */
+export { SNAPSHOT_METRICS_MAX, SNAPSHOT_METRICS_MIN } from '../record/limits.ts'
+/** A status lists fewer metrics where their ranks would have more values than this, of 24 bytes each. */
 export const SNAPSHOT_VALUES_MAX = 500_000
-/** … but at least this many, which is also all that earlier versions wrote. */
-export const SNAPSHOT_METRICS_MIN = 200
 /** Newest assets that `status` lists; all are counted. */
 export const ASSETS_SHOWN_MAX = 1000
 /** Histograms and confusion matrices that `status` lists by name. */
@@ -97,3 +95,5 @@ export const REPEAT_ROWS_FREE = 256
 export const REPEAT_ROWS_PER_CHANGE = 8
 /** Changes of a count that are kept apart until its total is derived. A reading spans far fewer entries. */
 export const RATE_CHANGES_MAX = 1000
+/** Numbers that are kept of replaced values, until the first row of their metrics closes. */
+export const EARLY_VALUES_MAX = 2 ** 18

@@ -7,7 +7,9 @@
  * only split.
  */
 import { SNAPSHOT_METRICS_MAX, SNAPSHOT_METRICS_MIN, SNAPSHOT_VALUES_MAX } from './limits.ts'
-import { BESTS, DEFAULT_ROLE, REDUCES, type Best, type Reduce } from '../record/index.ts'
+import {
+  BESTS, DEFAULT_ROLE, REDUCES, SUMMARY_KINDS, type Best, type Reduce, type SummaryKind,
+} from '../record/index.ts'
 import { GlobMap } from '../record/glob.ts'
 import { isAutomatic } from './rewinds/axes.ts'
 import { BlockTable } from './rows/block-table.ts'
@@ -38,6 +40,7 @@ interface Scope {
   defaults: Map<string, DefaultReductions>
   overs: OverDimensions
   bests: Declared<Best>
+  summaries: Declared<SummaryKind[]>
   stepMetrics: Declared<string>
   /** Every name that was ever declared as an x axis. */
   axes: Set<string>
@@ -57,6 +60,7 @@ export class Metrics {
   private newPatterns: GlobMap<true> | null = null
   /** Some metric has one, or will. */
   hasBests = false
+  hasSummaryKinds = false
   /** Whether any role has declared an x axis. */
   hasStepMetrics = false
 
@@ -132,10 +136,11 @@ export class Metrics {
 
   /** Takes the body of a `define` record, except `merge`. Call `settle` afterwards. */
   declare(member: Member, seq: number, body: Record<string, unknown>): void {
-    const { metric: glob, reduce, over, best, stepMetric, defaultReduce } = body
+    const { metric: glob, reduce, over, best, stepMetric, defaultReduce, summary } = body
     if (typeof glob !== 'string') return
     if (REDUCES.includes(defaultReduce as Reduce)) this.declareDefault(member, glob, defaultReduce as Reduce)
-    const { byName, reduces, overs, bests, stepMetrics, axes } = this.scope(roleOf(member.unpack().origin))
+    const scope = this.scope(roleOf(member.unpack().origin))
+    const { byName, reduces, overs, bests, stepMetrics, axes } = scope
     if (typeof stepMetric === 'string' && stepMetrics.declare(member, seq, glob, stepMetric)) {
       axes.add(stepMetric)
       this.hasStepMetrics = true
@@ -145,7 +150,10 @@ export class Metrics {
     const isOver = REDUCES.includes(reduce as Reduce) && overs.declare(member, seq, glob, over)
     const isBest = BESTS.includes(best as Best) && bests.declare(member, seq, glob, best as Best)
     this.hasBests ||= isBest
-    if (!isView && !isOver && !isBest && body['rate'] !== true) return
+    const kinds = Array.isArray(summary) ? SUMMARY_KINDS.filter((kind) => summary.includes(kind)) : null
+    const isSummary = kinds !== null && scope.summaries.declare(member, seq, glob, kinds)
+    this.hasSummaryKinds ||= isSummary && kinds.length > 0
+    if (!isView && !isOver && !isBest && !isSummary && body['rate'] !== true) return
     const exact = byName.get(glob)
     if (glob.includes('*')) this.newPatterns = (this.newPatterns ?? new GlobMap<true>()).set(glob, true)
     else if (exact !== undefined) this.redefined.push(exact)
@@ -189,10 +197,21 @@ export class Metrics {
   /** The declared view of a metric; mean when nobody said any. */
   viewOf(metric: Metric): View {
     if (metric.reduce !== null) return metric.reduce
-    const { reduces, overs, defaults } = this.scope(metric.role)
-    const { name } = metric
-    const defined = reduces.of(name)
-    return metric.reduce = defined === null ? defaultViewOf(defaults.get(name)) : overs.viewOf(name, defined)
+    const { name, role } = metric
+    const { defaults } = this.scope(role)
+    return metric.reduce = this.definedViewOf(name, role) ?? defaultViewOf(defaults.get(name))
+  }
+
+  /** What `define(reduce=)` has set for a name, which need not be logged. */
+  definedViewOf(name: string, role: string): View | null {
+    const scope = this.scopes.get(role)
+    const defined = scope?.reduces.of(name) ?? null
+    return scope === undefined || defined === null ? null : scope.overs.viewOf(name, defined)
+  }
+
+  /** The statistics of its rows that the run's summary shows. */
+  summaryKindsOf({ name, role }: Metric): readonly SummaryKind[] {
+    return (this.hasSummaryKinds ? this.scope(role).summaries.of(name) : null) ?? []
   }
 
   /** Which of its rows is the best; null: nobody asked. */
@@ -215,6 +234,7 @@ export class Metrics {
     const scope = this.scopes.get(role) ?? {
       byName: new Map(), byNames: new Map(), reduces: new Declared(), overs: new OverDimensions(),
       bests: new Declared(), stepMetrics: new Declared(), defaults: new Map(), axes: new Set(),
+      summaries: new Declared(),
     }
     this.scopes.set(role, scope)
     return scope

@@ -293,6 +293,8 @@ export class Member {
   readonly startedAt: number
   /** It logs for the rank of its parent, and has none of its own. */
   readonly isChild: boolean
+  /** See `Origin.companion`. */
+  readonly isCompanion: boolean
   /** See `Origin.standby`. */
   isStandby = false
   /** A fork has copied its values from the parent run. */
@@ -301,6 +303,8 @@ export class Member {
   readonly isDerived: boolean
   /** A client from before `Origin.rewindRules` wrote its records (rewinds/old-rules.ts). */
   readonly hasOldRules: boolean
+  /** A client from before `Origin.mergeRules` wrote its records. */
+  readonly hasOldMergeRules: boolean
   /** How many jobs its role had before the job of this process (`Origin.follows`). Null if unknown. */
   job: number | null
   /** Null: it is no worker, or its launch is not known yet. */
@@ -327,9 +331,11 @@ export class Member {
     this.clock = clock
     this.startedAt = startedAt
     this.isChild = shared === true
+    this.isCompanion = body.origin.companion === true
     this.isInherited = inherited !== undefined
     this.isDerived = body.origin.derivedFrom !== undefined
     this.hasOldRules = body.origin.rewindRules === undefined
+    this.hasOldMergeRules = body.origin.mergeRules === undefined
     this.job = this.isInherited ? null : body.origin.follows?.jobs ?? null
     this.details = newDetails(body, at)
   }

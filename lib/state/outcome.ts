@@ -14,6 +14,7 @@ import { largestWorldSizeOf } from './membership/launch-views.ts'
 import { isInherited } from './membership/members.ts'
 import type { Member } from './model.ts'
 import { compareRoles, roleOf, worldSizeOf } from './membership/roles.ts'
+import { withdrawnIn } from './membership/withdrawn.ts'
 import { endFacts } from './session-facts.ts'
 import { requestedStopOf } from './stops.ts'
 
@@ -32,7 +33,8 @@ export function outcomeOf(state: State): Outcome {
 type MainTest = (origin: Origin) => boolean
 
 /** A supervisor without `--role` is of another role if all workers of its job are. */
-export function mainTest({ roster, events }: State): MainTest {
+export function mainTest(state: State): MainTest {
+  const { roster } = state
   const main = roster.mainRoles()
   const jobs = new Map<string, boolean>()
   for (const member of roster.roles.size > main.length ? roster.own() : []) {
@@ -40,9 +42,7 @@ export function mainTest({ roster, events }: State): MainTest {
     if (origin.role !== 'worker') continue
     jobs.set(origin.meeting, jobs.get(origin.meeting) === true || roster.isMain(origin, main))
   }
-  const withdrawn = new Set(
-    events.flatMap(({ instance, event }) => (event['type'] === 'withdrawn' ? instance : [])),
-  )
+  const withdrawn = new Set(withdrawnIn(state).map(({ instance }) => instance))
   return (origin) =>
     roster.isMain(origin, main) &&
     !withdrawn.has(origin.instance) &&

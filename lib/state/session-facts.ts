@@ -5,7 +5,7 @@ import type { Bodies, Origin } from '../record/index.ts'
 import type { EndFacts } from '../session/core-ends.ts'
 import type { DrainFacts } from '../session/core-session.ts'
 import { choicesIn, mergeChoices, optOutListsOf, type TrackerChoices } from '../record/destination.ts'
-import { asksForName } from './membership/archive-summary.ts'
+import { asksForName, openOf } from './membership/archive-summary.ts'
 import { isInherited } from './membership/members.ts'
 import type { State } from './index.ts'
 import type { Member, Role } from './model.ts'
@@ -109,6 +109,7 @@ export function endFacts(state: State, isOwn: (origin: Origin) => boolean = () =
   return {
     worldSize: state.worldSize(), supervisors: expected(present.length > 0 ? present : supervisors.slice(-1)),
     members: archived.map(({ end }) => end).concat(own.map(memberEnd)), seen: seenOf(state.events, origins),
+    companions: workers.flatMap(({ origin, rank }) => origin.companion === true ? rank : []),
   }
 }
 
@@ -124,7 +125,7 @@ export function askedByInit(state: State): { seen: number; asked: Bodies['open']
   const opened = state.roster.recent.filter((one) => one.rank !== null && one.unpack().open !== null)
   const asking = opened.filter((one) => asksForName(one.unpack().open))
   const asker = asking.find((one) => !isWithoutHead(one)) ?? asking[0]
-  const { key, ...named } = asker?.unpack().open ?? {}
+  const { key, ...named } = asker === undefined ? {} : openOf(asker)
   const open = key === undefined || (asker && isWithoutHead(asker)) ? named : { ...named, key }
   const recent = asker && { index: asker.index, open }
   const askers = [recent, ...summaries.map(({ asked }) => asked)]
@@ -151,14 +152,14 @@ export function dropInField({ roster }: State): Pick<Bodies['open'], 'dropIn'> {
 }
 
 /** What the drop-ins' scripts have chosen. A later job may turn more off, but does not move the run. */
-export function choicesOf({ roster, archives }: State): TrackerChoices {
+export function choicesOf({ roster, archives, runMetadata }: State): TrackerChoices {
   const opened = roster.recent.filter((one) => !isInherited(one)).map((one) => one.unpack())
     .filter(({ origin, open }) => origin.role === 'worker' && open !== null)
   const firstJob = archives.all.length === 0 ? opened[0]?.origin.meeting : undefined
   return opened.filter(({ open }) => open?.['choices'] !== undefined).reduce((all, { origin, open }) => {
     const own = choicesIn(open?.['choices'])
     return mergeChoices(all, origin.meeting === firstJob ? own : optOutListsOf(own))
-  }, {})
+  }, runMetadata.optOuts as TrackerChoices)
 }
 
 /** What init() asked for, as far as no flag or variable has said it. */

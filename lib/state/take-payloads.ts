@@ -1,6 +1,8 @@
 /** Passes each record of a batch that has no values to the part of the state that keeps it. Pure. */
+import { globMatcher } from '../record/glob.ts'
 import { Kind } from '../record/index.ts'
 import { declarationOf } from '../record/pass-facts.ts'
+import { reopen, type Standing } from './accounting/delivered.ts'
 import { sectionsOf, takeCometFacts } from './comet-facts.ts'
 import { isOtherTraining } from './membership/restarts.ts'
 import { roleOf } from './membership/roles.ts'
@@ -18,6 +20,7 @@ import type { Timeline } from './rewinds/timeline.ts'
 import type { Merge } from './rows/merge.ts'
 import type { Rates } from './rows/rates.ts'
 import { PassRows } from './rows/pass-rows.ts'
+import type { Summaries } from './rows/summaries.ts'
 import { takeStepFacts, type RowWarnings } from './rows/warnings.ts'
 import type { Batch, EventView } from './types.ts'
 
@@ -29,6 +32,8 @@ interface Kept {
   readonly artifacts: Artifacts
   readonly runMetadata: RunMetadata
   readonly rates: Rates
+  readonly standings: ReadonlyMap<string, Standing>
+  readonly summaries: Summaries
   readonly events: EventView[]
   readonly rowWarnings: RowWarnings
   comet: CometView | null
@@ -74,6 +79,8 @@ export function takePayloads(
         to.merge.passes.usesLabels = state.comet !== null
       }
     }
+    const isResult = kind === Kind.params || (kind === Kind.facts && (body['summary'] ?? body['others']))
+    if (isResult && !member.hasOldMergeRules) reopen(state.standings)
     if (kind === Kind.params) state.comet?.takeParams(member, body)
     if (kind === Kind.params) to.params.set(member, body.params, sectionsOf(body))
     else if (kind === Kind.lost) details.lostInBand += sumOf(body.points)
@@ -81,20 +88,35 @@ export function takePayloads(
     else if (kind === Kind.event) state.events.push({ instance: member.instance, seq, time, event: body })
     else if (kind === Kind.end) details.end = body
     else if (kind === Kind.artifact) state.artifacts.take(member, seq, time, body)
+    else if (kind === Kind.define) takeDefinition(to, member, seq, body, at)
     else takeDeclaration(to, member, seq, kind, body)
   }
-  if (batch.payloads.length > 0) state.rates.redefined(to.metrics.settle())
+  if (batch.payloads.length === 0) return
+  const redefined = to.metrics.settle()
+  state.rates.redefined(redefined)
+  state.summaries.redefined(redefined)
+}
+
+function takeDefinition(to: PayloadTargets, member: Member, seq: number, body: Body, at: number): void {
+  const { state, metrics, merge } = to
+  const reachesBack = metrics.merges.declare(member, seq, body, state.roster.list)
+  metrics.declare(member, seq, body)
+  state.rates.declare(member, seq, body)
+  if (!reachesBack) return
+  const [matches, role] = [globMatcher(String(body['metric'])), roleOf(member.unpack().origin)]
+  for (const metric of metrics.list.filter((one) => one.role === role && matches(one.name))) {
+    if (!merge.repeats.has(metric)) merge.repeats.takeEarly(metric, state.roster.list, at)
+    if (metric.family.sealed.top < 0) continue
+    state.summaries.changed(metric)
+    state.rates.rewound(metric.family, 0)
+  }
 }
 
 function takeDeclaration(to: PayloadTargets, member: Member, seq: number, kind: number, body: Body): void {
   const { state, metrics } = to
   if (kind === Kind.resume) metrics.merges.resumed(member, seq, body)
   if (kind === Kind.layout) takeLayout(to, member, seq, body)
-  else if (kind === Kind.define) {
-    metrics.merges.declare(member, seq, body, state.roster.list)
-    metrics.declare(member, seq, body)
-    state.rates.declare(member, seq, body)
-  } else if (kind === Kind.open) {
+  else if (kind === Kind.open) {
     member.edit().open = isOtherTraining(member, body) ? { ...body, isOtherTraining: true } : body
     to.params.set(member, body['config'])
   } else state.runMetadata.take(member, seq, kind, body)

@@ -9,6 +9,7 @@ import type { Row } from '../record/row.ts'
 import type { RunEvent } from '../record/run-event.ts'
 import type { ForkStatus, Overwritten, RowProblem } from '../record/run-status.ts'
 import type { Batch } from '../wire/index.ts'
+import type { StoredAggregate } from './rows/aggregates.ts'
 import type { OutboxNote } from './accounting/delivered.ts'
 import type { Run } from './steps.ts'
 
@@ -119,6 +120,8 @@ export interface JoinedBody {
   rank?: number
   /** Absent in ledgers of versions that knew no launches: there, values replace each other by rank only. */
   launches?: true
+  /** From this note on, backends get the counts of a step again when it is retrained. */
+  recounts?: true
   /** Defined below `first`. */
   layouts?: { id: number; names: string[] }[]
 }
@@ -358,6 +361,8 @@ export interface Summary {
   best: { step: number; value: number } | null
   /** The highest closed row. `member` is `Member.index`. */
   last: { step: number; points: (readonly [member: number, value: Stored, weight: Stored])[] } | null
+  /** Absent unless the metric has summary kinds and rows. */
+  aggregate?: StoredAggregate
 }
 
 /** `pos`: the last ledger entry that the summaries take into account. */

@@ -46,6 +46,8 @@ export const originSchema: z.ZodMiniType<Origin> = z.object({
   terminable: z.optional(z.literal(true)),
   rewindRules: z.optional(z.literal(3)),
   propagatesNonfinite: z.optional(z.literal(true)),
+  companion: z.optional(z.literal(true)),
+  mergeRules: z.optional(z.literal(2)),
   follows: z.optional(z.object({ jobs: whole, processes: whole })),
   gpus: z.optional(text),
   guest: z.optional(z.literal(true)),

@@ -42,30 +42,29 @@ describe('a stored warning about steps', () => {
 })
 
 describe('child processes', () => {
-  /** Each child is `[since, firstLogged, calls]`, where a call is `metric@step=value`. */
-  function family(parentCalls: string, ...children: [number, number, string][]): Desk {
+  /** Each child is `[startedAt, calls]`, where a call is `metric@step=value`. */
+  function family(parentCalls: string, ...children: [number, string][]): Desk {
     const logAll = (one: Trainer, calls: string): Trainer => {
       for (const [, name, step, value] of calls.matchAll(/(\w+)@(\d+)=(\w+)/g))
         one.train(Number(step), Number(step), () => ({ [name!]: Number(value) }))
       return one
     }
     const parent = logAll(new Trainer(0, 1, 1000), parentCalls)
-    const others = children.map(([since, startedAt, calls]) => {
+    const others = children.map(([startedAt, calls]) => {
       const child = new Trainer(0, 1, startedAt, { shared: true, parent: parent.instance })
-      return logAll(child.say(Kind.open, { source: 'child', since }), calls)
+      return logAll(child.say(Kind.open, { source: 'child' }), calls)
     })
     return deliver(newDesk(), [parent, ...others])
   }
 
   it.each<[string, string[], Parameters<typeof family>]>([
-    ['run side by side', ['a'], ['', [2000, 2000, 'a@0=1 a@1=1'], [2000, 2001, 'a@0=1 a@1=2']]],
-    ['start together and log in turn', ['a'], ['', [2000, 3000, 'a@0=1'], [2001, 4000, 'a@0=2']]],
-    ['share two metrics', ['a', 'c'], ['', [0, 2000, 'a@0=1 b@0=1 c@0=1'], [0, 2000, 'a@0=2 b@0=1 c@0=2']]],
-    ['replace a value of the parent', ['a'], ['a@0=1', [5000, 5000, 'a@0=2']]],
-    ['run in turn', [], ['', [2000, 2000, 'a@0=1'], [3000, 3000, 'a@0=2']]],
-    ['repeat each other', [], ['', [2000, 2000, 'a@0=1 a@1=NaN'], [2000, 2000, 'a@0=1 a@1=NaN']]],
-    ['use other steps', [], ['', [2000, 2000, 'a@0=1 a@2=1'], [2000, 2000, 'a@1=2 a@3=2']]],
-    ['use other names', [], ['c@0=3', [2000, 2000, 'a@0=1'], [2000, 2000, 'b@0=2']]],
+    ['run side by side', ['a'], ['', [2000, 'a@0=1 a@1=1'], [2001, 'a@0=1 a@1=2']]],
+    ['share two metrics', ['a', 'c'], ['', [2000, 'a@0=1 b@0=1 c@0=1'], [2000, 'a@0=2 b@0=1 c@0=2']]],
+    ['replace a value of the parent', ['a'], ['a@0=1', [5000, 'a@0=2']]],
+    ['run in turn', ['a'], ['', [2000, 'a@0=1'], [3000, 'a@0=2']]],
+    ['repeat each other', [], ['', [2000, 'a@0=1 a@1=NaN'], [2000, 'a@0=1 a@1=NaN']]],
+    ['use other steps', [], ['', [2000, 'a@0=1 a@2=1'], [2000, 'a@1=2 a@3=2']]],
+    ['use other names', [], ['c@0=3', [2000, 'a@0=1'], [2000, 'b@0=2']]],
   ])('that %s hide %j', async (_, metrics, processes) => {
     const warning = { kind: 'concurrent-children', role: 'default', metrics, metricCount: metrics.length }
     expect(await finalWarnings(family(...processes))).toEqual(metrics.length > 0 ? [warning] : [])

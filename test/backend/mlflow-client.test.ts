@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { environmentOf } from '../../lib/backend/mlflow/client/core-environment.ts'
-import { pythonsOf } from '../../lib/backend/mlflow/client/pythons.ts'
+import { pythonsOf } from '../../lib/backend/python-client/pythons.ts'
 import { httpRootOf, patienceFor } from '../../lib/backend/mlflow/stores/core-roots.ts'
 import { readTrackingUri } from '../../lib/config/values.ts'
 

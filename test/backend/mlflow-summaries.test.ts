@@ -20,6 +20,7 @@ const sent = (status: RunStatus, known: Record<string, string> = {}) =>
 it('numeric summaries become metrics, and never join a curve', () => {
   expect(sent(ENDED)).toEqual({ best: 1, 'summary/acc': 2, 'summary/acc/max': 3, 'summary/loss_': 4 })
   expect(sent({ ...ENDED, metricCount: 5000 })).toHaveProperty(['summary/best'])
+  expect(sent({ ...ENDED, metricCount: 4 })).toEqual(sent(ENDED))
 })
 
 it('they are sent at the end, and only if the server has another value', () => {

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { parquetReadObjects } from 'hyparquet'
-import { gunzipSync } from 'node:zlib'
+import { compressors } from '../derived/compressors.ts'
 import { afterAll, beforeAll, expect, type TestContext } from 'vitest'
 import { lastOf, unpack, type Head } from '../../lib/ledger/bucket-head.ts'
 import type { ShownStatus } from '../../lib/reader/live-status.ts'
@@ -45,7 +45,7 @@ export function useServer(kind: S3Kind = 'minio'): (context: TestContext) => Sit
 export const decodeTable = (bytes: Uint8Array): Promise<Record<string, unknown>[]> =>
   parquetReadObjects({
     file: Uint8Array.from(bytes).buffer,
-    compressors: { GZIP: (data) => new Uint8Array(gunzipSync(data)) },
+    compressors,
   })
 
 /** What `export` and rows/ have in common, as sorted lines. JSON has NaN and the infinities as text. */

@@ -21,7 +21,7 @@ it.each([
   const http = { call } as unknown as Http
   const extras = { view: () => null, upload: vi.fn<() => Promise<never>>() }
   const experiment = new Experiment({ http, apiKey: { value: 'key' },
-    workspace: () => null, off: () => [], tags: [], ...extras })
+    workspace: () => null, off: () => [], tags: [], tails: () => new Map(), ...extras })
   experiment.status(unknown({ run: 'run', dir: '' }))
   void experiment.open('row')
   await vi.advanceTimersByTimeAsync(100)

@@ -40,6 +40,8 @@ it.each<{ launches: Launches }>([
   expect(points.sort((a, b) => Number(a[0]) - Number(b[0]))).toEqual(
     [...rows(job.desk.ledger)].map(({ step, value }) => [step, value]),
   )
+  // A backend that takes no corrections would skip them.
+  expect(sent.filter(({ amends }) => amends)).toEqual([])
   // A restart must find the same rows, also when the run has been rewound since.
   play([[2, 2, 3, true]], job).finish()
   const briefs = (all: typeof sent) => all.map(({ n, row }) => [n, row.value])

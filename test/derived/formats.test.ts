@@ -29,7 +29,7 @@ const parts = PARTS.map((part) => (part.key === small.key ? small : part))
 
 /** Without what differs between runs of the test, or between versions of Node and its zlib. */
 async function contentsOf(section: string, path: string, bytes: Uint8Array): Promise<Uint8Array | string> {
-  if (path.startsWith('rows/')) return inspect(await decodeTable(bytes), { maxArrayLength: null })
+  if (path.endsWith('.parquet')) return inspect(await decodeTable(bytes), { maxArrayLength: null })
   if (section === 'snapshots') return bytes.subarray(bytes.indexOf('\n'.charCodeAt(0), 4))
   if (section !== 'streams') return bytes
   return JSON.stringify(deserialize(bytes), (_, value: unknown) =>
@@ -47,7 +47,9 @@ test('a section that changes has a new version', async () => {
     const derived = openDerived(ledger)!
     for (const [name, hash] of hashes) {
       const { data } = derived.manifest.sections[name]!
-      const varying = name === 'rows' ? /^(crc|bytes|offset)$/ : /^(crc|bytes)$/
+      const varying = ['rows', 'segments', 'superseded'].includes(name)
+        ? /^(crc|bytes|offset)$/
+        : /^(crc|bytes)$/
       hash.update(JSON.stringify(data, (key, value: unknown) => (varying.test(key) ? 0 : value)))
       for (const file of filesIn(data)) hash.update(await contentsOf(name, file.file, derived.read(file)!))
     }

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import * as fc from 'fast-check'
 import { parquetMetadata, parquetReadObjects } from 'hyparquet'
+import { compressors } from './compressors.ts'
 import { afterEach, describe, expect, test } from 'vitest'
 import { openDerived } from '../../lib/derived/index.ts'
 import { SEGMENTS, type Segments } from '../../lib/derived/segment-schema.ts'
@@ -246,7 +247,7 @@ describe('the Parquet files', () => {
       const found: string[] = []
       for (const name of readdirSync(pathOf(ledger, { file: 'points' }))) {
         const file = bufferOf(pathOf(ledger, { file: `points/${name}` }))
-        for (const row of await parquetReadObjects({ file })) {
+        for (const row of await parquetReadObjects({ file, compressors })) {
           const { step, rank, role, time, instance, seq, weight, ...values } = row
           expect(seq).toBeGreaterThan(0)
           for (const [column, value] of Object.entries(values).filter(([, one]) => one !== null)) {
@@ -270,7 +271,7 @@ describe('the Parquet files', () => {
     const ledger = await indexed(list, 8)
     const ranks: unknown[] = []
     for (const segment of segmentsOf(ledger)) {
-      const found = await parquetReadObjects({ file: bufferOf(pathOf(ledger, segment)) })
+      const found = await parquetReadObjects({ file: bufferOf(pathOf(ledger, segment)), compressors })
       ranks.push(...found.filter(({ instance }) => instance === worker.instance).map(({ rank }) => rank))
     }
     expect(ranks).toEqual(Array(20).fill(1))

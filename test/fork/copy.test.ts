@@ -10,7 +10,7 @@ import { histogramsOf } from '../../lib/query/counts.ts'
 import { rowTables } from '../../lib/query/tables/tables.ts'
 import { histogramOf } from '../../lib/record/histogram.ts'
 import { Kind } from '../../lib/record/index.ts'
-import { launchViews } from '../../lib/state/membership/launch-views.ts'
+import { rewindViews } from '../../lib/state/membership/launch-views.ts'
 import type { Desk } from '../state/desk.ts'
 import { Job } from '../state/history-model.ts'
 import { deliver, finalRows, newDesk } from '../state/resume-desk.ts'
@@ -93,7 +93,7 @@ describe('a job with several axes', () => {
     const desk = await forkOf(deliver(newDesk(), job.ranks), 20)
     const before = finalRows(desk)
     expect(finalRows(deliver(desk, new Job(1).load(later, () => later.states[0]).ranks))).toEqual(before)
-    expect(launchViews(desk.state.timeline).rewinds).toBeUndefined()
+    expect(rewindViews(desk.state.timeline).rewinds).toBeUndefined()
   })
 
   it('warns about a step beyond the end', async () => {

@@ -27,6 +27,12 @@ ofNewest('lightning', (scripts) => {
     expect(place.stepsOf('loss', 'tuned')).toEqual(onEach(1, upTo(4)))
   })
 
+  it.each(['ddp_spawn', 'ddp_fork'])('SIGTERM under %s', async (strategy) => {
+    const place = scripts()
+    await place.supervised([], [place.python, resolve(import.meta.dirname, 'lightning_sigterm.py'), strategy])
+    expect(place.runs().map((run) => place.status(run).status)).toEqual(['killed'])
+  })
+
   it('LightningCLI under DDP', async () => {
     const place = scripts()
     await place.supervised([], [place.python, SCRIPT, 'lightning.pytorch', '2'])

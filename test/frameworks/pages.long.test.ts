@@ -1,6 +1,8 @@
 /** The script and the commands of each framework's page, in every version that the page names. */
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { blocksOf } from '../pages.ts'
 import { AGES } from './environment.ts'
 import { ofEachAge, removeDeepSpeedBuffers, Scripts } from './kit.ts'
 import { commandsIn, follow, prepare } from './pages-kit.ts'
@@ -45,6 +47,26 @@ for (const framework of ['lightning', 'transformers', 'accelerate', 'deepspeed',
     })
   })
 }
+
+ofEachAge('transformers', (scripts, age) => {
+  it('counts tokens as its page says', async () => {
+    const [place, page] = [scripts(), 'docs/guide/frameworks/transformers.md']
+    const env = { ...prepare(place, page), ...(age === 'oldest' && OLD_TRANSFORMERS) }
+    const lines = blocksOf(page).find(({ text }) => text.includes('class CountingTrainer'))?.text
+    const script = readFileSync(join(place.root, 'train.py'), 'utf8')
+      .replace('trainer = Trainer(', `${lines}\ntrainer = CountingTrainer(`)
+      .replace('RankzeroCallback(project="transformers")', 'RankzeroCallback()')
+      .replace('logging_steps=5', 'gradient_accumulation_steps=2')
+    writeFileSync(join(place.root, 'train.py'), script)
+    const command = 'RANKZERO_KEY=demo rankzero run -- torchrun --standalone --nproc-per-node 2 train.py 6'
+    const { code, stderr } = await place.run(['/bin/bash', '-c', command], env)
+    expect(code, stderr).toBe(0)
+    // Two ranks, two micro-batches, and 8 texts of 16 tokens.
+    const totals = place.rows('demo', '--metric', 'tokens/total').map(({ step, value }) => [step, value])
+    expect(totals).toEqual([1, 2, 3, 4, 5, 6].map((step) => [step, 512 * step]))
+    expect(place.status().metrics.find(({ metric }) => metric === 'tokens/per_s')?.overall).toBeGreaterThan(0)
+  })
+})
 
 ofEachAge(
   'torch',

@@ -82,7 +82,11 @@ describe('the fuzzer', () => {
     expect(findings).toHaveLength(1)
   }
 
-  it('watches memory', () => expectFinding(() => String(new Uint8Array(200 << 20).length)))
+  it('watches memory', () => {
+    // Garbage could be collected before it is measured.
+    const held: Uint8Array[] = []
+    expectFinding(() => String(held.push(new Uint8Array(200 << 20)) > 0))
+  })
 
   // Ten seconds of the processor, which a busy machine spreads over minutes.
   it('watches time', () => expectFinding(() => {

@@ -3,6 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { parquetReadObjects } from 'hyparquet'
+import { compressors } from '../derived/compressors.ts'
 import { onTestFinished } from 'vitest'
 import type { Part } from '../../lib/indexer/part.ts'
 import { PARTS } from '../../lib/indexer/parts.ts'
@@ -29,7 +30,7 @@ export function open(entries: readonly Entry[]): Ledger {
 export async function tableOf(ledger: Ledger, name: string): Promise<string[]> {
   const folder = join(dirname(ledger.path), name)
   const files = readdirSync(folder).map((file) => Uint8Array.from(readFileSync(join(folder, file))).buffer)
-  const rows = (await Promise.all(files.map((file) => parquetReadObjects({ file })))).flat()
+  const rows = (await Promise.all(files.map((file) => parquetReadObjects({ file, compressors })))).flat()
   const cellsOf = (row: object): string[] =>
     Object.entries(row).flatMap(([key, value]) => (value === null ? [] : `${key}=${value}`))
   return rows.map((row) => cellsOf(row).sort().join()).sort()

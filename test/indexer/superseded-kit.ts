@@ -3,6 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { parquetReadObjects } from 'hyparquet'
+import { compressors } from '../derived/compressors.ts'
 import { afterAll, beforeAll, expect } from 'vitest'
 import type { Part } from '../../lib/indexer/part.ts'
 import { segmentsPart } from '../../lib/indexer/segments.ts'
@@ -30,7 +31,7 @@ type Cells = Record<string, string | number | bigint | null>
 
 export async function read(ledger: Ledger, folder: string, columns?: string[]): Promise<Cells[]> {
   const files = filesOf(ledger, folder).map((path) => Uint8Array.from(readFileSync(path)).buffer)
-  return (await Promise.all(files.map((file) => parquetReadObjects({ file, columns })))).flat()
+  return (await Promise.all(files.map((file) => parquetReadObjects({ file, columns, compressors })))).flat()
 }
 
 /** Joins the two directories, and compares the result with a replay of the ledger. */

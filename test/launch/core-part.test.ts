@@ -22,6 +22,7 @@ describe('which launcher COMMAND calls', () => {
     ['torchrun x.py', 'torchrun', 'x.py'],
     ['/opt/bin/torchrun --nnodes 2 x.py', 'torchrun', '--nnodes 2 x.py'],
     ['python3.11 -u -m torch.distributed.run --nnodes=2 x.py', 'torchrun', '--nnodes=2 x.py'],
+    ['python3.15t -m torch.distributed.run x.py', 'torchrun', 'x.py'],
     ['python -m torch.distributed.launch x.py', 'torchrun', 'x.py'],
     ['python /venv/bin/torchrun x.py', 'torchrun', 'x.py'],
     ['env OMP_NUM_THREADS=1 torchrun x.py', 'torchrun', 'x.py'],

@@ -112,7 +112,7 @@ describe('session.run()', () => {
 abort = threading.Event()
 signal.signal(signal.SIGUSR1, lambda *_: abort.set())
 with rankzero.launch.open_session(world_size=2) as session:
-    print(*session.run([sys.executable, "train.py"], abort=abort), session.end().status)`
+    print(*session.run([sys.executable, "train.py"], abort=abort)[:2], session.end().status)`
     const job = start(place, PYTHON, '-c', code)
     await expect.poll(job.stdout).toContain('ready')
     job.child.kill('SIGUSR1')
@@ -197,7 +197,7 @@ it('names the run that the script has resumed, and can abort a wait for the key'
     await Promise.all([session.end(), holder.end()])
     const next = await openSession()
     await next.run(train)
-    console.log(...Object.values(await next.end()), next.dir === session.dir)`,
+    console.log(...Object.values(await next.end()).slice(0, 2), next.dir === session.dir)`,
   ).ended
   expect(stdout).toBe(`TimeoutError\n${place.runs().join()} finished true\n`)
 })

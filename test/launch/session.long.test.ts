@@ -54,7 +54,8 @@ it('holds its key, continues its run at other sizes, and leaves the process as i
   await session.restart({ worldSize: 2 })
   expect(() => session.env(2)).toThrow('RANK cannot be 2')
   await work(session, [0, 1], `${INIT}\nrun.resume(2); run.log({"loss": 2}, 3)`)
-  expect(await session.end()).toEqual({ id: session.id, status: 'finished' })
+  const run = { id: session.id, status: 'finished' }
+  expect(await session.end()).toEqual({ ...run, runs: [{ ...run, links: {}, pending: [] }] })
   expect(seen()).toEqual(before)
   expect(place.rows().map(({ value, count }) => `${value}/${count}`)).toEqual(['1/3', '1/3', '1/3', '2/2'])
   const events = await following
@@ -62,7 +63,8 @@ it('holds its key, continues its run at other sizes, and leaves the process as i
 
   const next = await openSession({ ...options, worldSize: 1 })
   await work(next, [0], `${INIT}\nrun.resume(1); sys.exit(3)`)
-  expect([await next.end(), place.runs()]).toEqual([{ id: session.id, status: 'failed' }, [session.id]])
+  const failed = { id: session.id, status: 'failed' }
+  expect([await next.end(), place.runs()]).toMatchObject([{ ...failed, runs: [failed] }, [session.id]])
   const printed = await place.run(['export', '--follow', '--cursor', events.at(-1)!.cursor])
   const later = (await collect(session.dir, events.slice(-1))).slice(1)
   expect(
@@ -167,7 +169,7 @@ with open_session(key="k", resume="allow", head="h0", nodes=2, node_rank=node, w
         workers = [subprocess.Popen([sys.executable, "${worker}"], env=session.env(rank)) for rank in ranks]
         for rank, each in zip(ranks, workers): session.exited(rank, each.wait(), each.pid)
         if local == 2: session.restart(2)
-print(*session.end())`
+print(*session.end()[:2])`
     const ended = await Promise.all(
       [1, 0].map(
         (node) =>

@@ -52,6 +52,15 @@ describe('the lock of an experiment key', () => {
     second.end()
   })
 
+  it.each(['fail', 'rename'] as const)('is awaited during late records (%s)', async (onCollision) => {
+    const dir = lockDir()
+    const first = await acquireKey(request(dir, 'a', { isPassing: () => true }))
+    setTimeout(() => first.end(), 300)
+    const second = await acquireKey(request(dir, 'b', { onCollision }))
+    expect(second.key).toBe('k')
+    await second.end()
+  })
+
   it('is free at once after an end, with a higher term', async () => {
     const dir = lockDir()
     const first = await acquireKey(request(dir, 'a'))

@@ -53,18 +53,20 @@ describe('the others', () => {
     run.define!('loss', 'max')
     run.define!('acc', { reduce: 'min', summary: 'max' })
     run.resume!(7)
+    run.define!('tokens', { merge: 'sum', rate: true })
     run.text!('a line', 0.5)
     run.tags!(['a', 'b'], 'c')
     run.params!({ lr: 1 }, { lr: 2 })
     run.asset!({ uri: 's3://b/model' }, 'final', 'model', 3)
     expect(journal.payloads.map(({ body }) => body)).toEqual([
       { metric: 'loss', reduce: 'max' }, { metric: 'acc', reduce: 'min' }, { step: 7, rule: 2 },
-      { line: 'a line' },
+      { metric: 'tokens', reduce: 'sum', merge: 'sum', rate: true }, { line: 'a line' },
       { tags: ['a', 'b'] }, { params: { lr: 1 } },
       { name: 'final', type: 'model', step: 3, size: null, sha256: null, uri: 's3://b/model' },
     ])
     expect(said()).toEqual([
-      'define(): summary ("max") is ignored. It takes metric, { reduce, best, over, merge, stepMetric }.',
+      'define(): summary ("max") is ignored. '
+        + 'It takes metric, { reduce, best, over, merge, rate, stepMetric }.',
       'text(): argument 2 (0.5) is ignored. It takes line.',
       'tags(): argument 2 ("c") is ignored. It takes tags.',
       'params(): argument 2 (an object) is ignored. It takes values.',

@@ -2,6 +2,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { MATCH_DOUBT_MS } from '../../lib/aggregator/limits.ts'
+import { rows } from '../../lib/query/tables/export-rows.ts'
 import { markOf, Placement } from '../../lib/record/call-mark.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { rounds } from '../setup/tier.ts'
@@ -80,4 +81,18 @@ test('no value replaces another, however they arrive and whenever the aggregator
     expect(new Set(cells).size).toBe(events.flatMap(({ names }) => names).length)
   })
   await fc.assert(property, { seed: 1, numRuns: rounds(100) })
+})
+
+test.for([1, 2])('a companion joins the launch of rank 0 of %i, and moves none of its calls', (worldSize) => {
+  const cluster = new Cluster(0)
+  const first = cluster.add(0, { worldSize })
+  const second = cluster.add(1, { worldSize: 2, shared: true, companion: true, parent: first.instance })
+  for (const step of [0, 1, 2]) {
+    cluster.send(second.log({ loss: 3 }, step))
+    cluster.send(first.call({ values: { loss: 1 }, step })).wait(100)
+  }
+  const stored = [...rows(cluster.finish().decide(true).ledger)]
+  expect(stored.map(({ step, value, count }) => [step, value, count])).toEqual(
+    [0, 1, 2].map((step) => [step, 2, 2]),
+  )
 })

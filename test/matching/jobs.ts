@@ -350,6 +350,17 @@ export const FURTHER_JOBS: Record<string, Job> = {
       train(t, i)
     },
   }),
+  "an epoch's call with more names": loop({ epoch: (t, e) => when(t.isFirst, t, 'loss val', `e${e}`) }),
+  "an epoch's call with more names, log before backward": loop({
+    batch: (t, i) => {
+      t.log('loss', i)
+      t.update()
+    },
+    epoch: (t, e) => when(t.isFirst, t, 'loss val', `e${e}`),
+  }),
+  "a validation in the batch's call": loop({
+    batch: logging((t, i) => (t.isFirst && i % BATCHES === BATCHES - 1 ? 'loss val' : 'loss')),
+  }),
   'one named step, then none': loop({ start: (t) => t.log('size', 'start', 0), epoch: evaluate }),
   'rank 0 dies before any evaluation': loop({
     batch: (t, i) => (i < 30 ? train(t, i) : when(!t.isFirst, t, 'loss', i)),

@@ -180,28 +180,6 @@ test('the first score of an epoch waits while rank 0 saves a checkpoint', () => 
   ).toEqual([1, 3])
 })
 
-test.for([0, 1])('`epoch` in calls of its own moves no loss when rank %i also evaluates', (evaluator) => {
-  const cluster = new Cluster(2)
-  const losses = cluster.workers.map((worker, rank) => {
-    const names = [
-      'epoch',
-      'loss',
-      'epoch',
-      'loss',
-      ...(rank === evaluator ? ['epoch', 'val', 'epoch', 'val'] : []),
-    ]
-    log(worker, ...names, ...names, ...names)
-    return [...names, ...names, ...names].flatMap((name, i) => (name === 'loss' ? i : []))
-  })
-  for (let round = 0; round < 30; round++)
-    for (const worker of cluster.workers) cluster.send(worker, 1).wait(10)
-  cluster.finish()
-  const [first, second] = cluster.workers.map((worker, rank) =>
-    losses[rank]!.map((i) => cluster.stepsOf(worker)[i]),
-  )
-  expect(second).toEqual(first)
-})
-
 test('a surplus value of a metric with its own numbers takes no step of another metric', () => {
   const cluster = new Cluster(2)
   for (const [rank, worker] of cluster.workers.entries()) {

@@ -125,6 +125,68 @@ if __name__ == "__main__":
     expect(journals[1]!.origin.parent).toBe(journals[0]!.origin.instance)
   })
 
+  it.each(['fork', 'spawn', 'forkserver'])('children follow the current run (%s)', (method) => {
+    const { journals, status, stderr } = leave(`
+import multiprocessing as mp, rankzero
+def plain(value): rankzero.log({"x": value}, step=value)
+def opening(value): rankzero.init().log({"x": value}, step=value)
+def wait(child): child.start(); child.join()
+if __name__ == "__main__":
+    mp.set_start_method("${method}")
+    for seed in (10, 20):
+        early = mp.Process(target=opening, args=(seed + 1,))
+        with rankzero.init(name=str(seed)) as run:
+            run.log({"x": seed}, step=seed)
+            wait(early)
+            wait(mp.Process(target=opening, args=(seed + 2,)))
+            wait(mp.Process(target=plain, args=(seed + 3,)))
+    wait(mp.Process(target=opening, args=(30,)))
+`)
+    expect([status, stderr]).toEqual([0, ''])
+    const runs = Map.groupBy(journals, ({ origin }) => origin.parent || origin.instance)
+    const steps = [...runs.values()].map((run) => run.map(({ logged }) => logged[0]?.[0]))
+    expect(steps).toEqual([[10, 11, 12, 13], [20, 21, 22, 23], [30]])
+  })
+
+  it.each(['fork', 'spawn', 'forkserver'])('only workers move on to the next run (%s)', (method) => {
+    const { journals, status, stderr } = leave(`
+import multiprocessing as mp, rankzero
+from concurrent.futures import ProcessPoolExecutor
+def plain(value): rankzero.log({"x": value}, step=value)
+def opening(value): rankzero.init().log({"x": value}, step=value)
+def passed(run, value): run.log({"x": value}, step=value)
+def evaluate(go): go.wait(); plain(19)
+if __name__ == "__main__":
+    mp.set_start_method("${method}")
+    go, pools = mp.Event(), []
+    slow = mp.Process(target=evaluate, args=(go,))
+    for seed in (10, 20, 30):
+        with rankzero.init(name=str(seed)) as run:
+            plain(seed)
+            if not pools: pools = [mp.Pool(1), mp.Pool(1), ProcessPoolExecutor(1)]; slow.start()
+            pools[0].apply(plain, (seed + 1,))
+            pools[1].apply(passed, (run, seed + 2))
+            pools[2].submit(opening, seed + 3).result()
+    go.set(); slow.join(); pools[2].shutdown()
+    for pool in pools[:2]: pool.close(); pool.join()
+`)
+    expect([status, stderr]).toEqual([0, ''])
+    const runs = Map.groupBy(journals, ({ origin }) => origin.meeting)
+    const steps = [...runs.values()].map((run) =>
+      run.flatMap(({ logged }) => logged.map(([step]) => step)).sort())
+    expect(steps).toEqual([[10, 11, 12, 13, 19], [20, 21, 22, 23], [30, 31, 32, 33]])
+  })
+
+  it('a child with a rank of its own does not log for its parent without init()', () => {
+    const { journals, stderr } = leave(`${START}
+import subprocess
+rank = {**os.environ, "RANK": "1", "WORLD_SIZE": "2", "LOCAL_RANK": "1"}
+subprocess.run([sys.executable, "-c", "import rankzero; rankzero.log({'x': 5})"], env=rank)
+`)
+    expect(stderr).toContain('log() was called with no active run')
+    expect(journals).toHaveLength(1)
+  })
+
   it('a script that the trainer starts: of the run, or of its own when it names another', () => {
     const { journals, status, stderr } = leave(`
 import subprocess, sys, rankzero
@@ -216,7 +278,7 @@ if __name__ == "__main__":
     ])
   })
 
-  it('torch.multiprocessing.spawn, and a DataLoader with 4 forked workers that log', () => {
+  it.each(['fork', 'forkserver', 'spawn'])('torch.multiprocessing, and loader workers (%s)', (method) => {
     const { journals, status, stderr } = leave(`
 import warnings; warnings.simplefilter("ignore")
 import rankzero, torch, torch.multiprocessing as mp
@@ -229,7 +291,8 @@ class Data(Dataset):
         return torch.tensor(float(i))
 def train(rank):
     run = rankzero.init(rank=rank + 1, world_size=2)
-    for step, batch in enumerate(DataLoader(Data(run), batch_size=2, num_workers=4)):
+    loader = DataLoader(Data(run), batch_size=2, num_workers=4, multiprocessing_context="${method}")
+    for step, batch in enumerate(loader):
         run.log({"sum": batch.sum()}, step=step)
 if __name__ == "__main__":
     mp.spawn(train, nprocs=1)
@@ -237,8 +300,8 @@ if __name__ == "__main__":
     expect([status, stderr]).toEqual([0, ''])
     const sums = Array.from({ length: 8 }, (_, step) => [step, [4 * step + 1]])
     const [trainer, ...loaders] = journals
-    expect([trainer!.origin.rank, trainer!.logged, trainer!.end])
-      .toEqual([1, sums, { exit: 0, logged: 8, refused: 0 }])
+    expect([trainer!.origin.rank, trainer!.logged, trainer!.end, trainer!.isExitAssumed])
+      .toEqual([1, sums, { exit: 0, logged: 8, refused: 0 }, true])
     expect(loaders.map(({ origin }) => [origin.rank, origin.parent, origin.shared]))
       .toEqual(Array(4).fill([1, trainer!.origin.instance, true]))
     const read = loaders.flatMap(({ logged }) => logged.map(([step]) => step)).sort((a, b) => a - b)

@@ -48,7 +48,9 @@ export interface Left {
   /** (step, values) of each values record, in order. */
   logged: [number, number[]][]
   texts: Extract<Bodies['text'], { line: string }>[]
-  end: Bodies['end'] | null
+  end: Omit<Bodies['end'], 'assumed'> | null
+  /** An exit hook has written the end without knowing the exit status. */
+  isExitAssumed: boolean
   refused: Record<string, number>
   /** Whether the owner counts as alive. */
   alive: boolean
@@ -79,11 +81,13 @@ function leftIn(path: string): Left {
   for (const { causes } of bodies<Bodies['refused']>(sink.taken, Kind.refused)) {
     for (const [cause, n] of Object.entries(causes)) refused[cause] = (refused[cause] ?? 0) + n
   }
+  const [last] = bodies<Bodies['end']>(sink.taken, Kind.end)
+  const { assumed = false, ...end } = last ?? { exit: null, logged: 0, refused: 0 }
   return {
     origin, taken: sink.taken, alive, counters, refused,
     logged: sink.logged.map(({ step, values }) => [step!, values!]),
     texts: bodies<Bodies['text']>(sink.taken, Kind.text).filter((text) => 'line' in text),
-    end: bodies<Bodies['end']>(sink.taken, Kind.end)[0] ?? null,
+    end: last === undefined ? null : end, isExitAssumed: assumed,
   }
 }
 

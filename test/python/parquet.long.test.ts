@@ -25,8 +25,9 @@ test.each(['rows', 'points'])('%s are the data frame that rankzero.read() gives'
     return stdout
   }
   run(process.execPath, CLI, 'export', ...options)
+  run(process.execPath, CLI, 'sync')
   expect(run(VENV_PYTHON, '-c', `
-import pandas, polars, rankzero, warnings
+import pandas, pathlib, polars, rankzero, warnings
 warnings.filterwarnings("ignore", ".*fastparquet")
 table = rankzero.read().${what}()
 read = polars.read_parquet("it.parquet")
@@ -38,5 +39,12 @@ other = pandas.read_parquet("it.parquet", engine="fastparquet")
 cells = lambda column: [None if pandas.isna(cell) else cell for cell in column]
 for name in frame:
     assert cells(other[name]) == cells(frame[name]), (other[name], frame[name])
+for folder, names in ("rows", ["step", "time", "count"]), ("points", ["step", "time", "seq"]):
+    for file in pathlib.Path(rankzero.read().dir, folder).glob("*.parquet"):
+        ours, theirs = (pandas.read_parquet(file, engine, names) for engine in ("pyarrow", "fastparquet"))
+        pandas.testing.assert_frame_equal(ours, theirs)
+        break
+    else:
+        raise AssertionError("no files in " + folder)
 print(len(read))`)).toBe(`${what === 'rows' ? 6 : 9}\n`)
 })

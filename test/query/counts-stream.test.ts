@@ -33,11 +33,47 @@ describe('counts for a backend', () => {
     expect(shown(take(stream))).toEqual([[1, 'w', 0, 11]])
     desk.take(says(zero, 4)).end(one)
     expect(shown(take(stream))).toEqual([[2, 'w', 1, 11], [3, 'w', 2, 11]])
-    // What is said of a step that has gone stays in the ledger.
-    desk.take(says(says(zero, 0), 5))
+    // What a late rank says of a step that has gone stays in the ledger.
+    const two = rank(2)
+    desk.join(two).take(says(two, 0)).end(two).take(says(zero, 5))
     const rest = take(stream)
     expect(shown(rest)).toEqual([[4, 'w', 3, 1]])
     expect(rest[0]).toMatchObject({ ranks: [0], time: desk.now })
+  })
+
+  it.each([
+    [true, [10, 20, 30, 40, 20, 30, 40, 50, 60]],
+    [false, [10, 20, 30, 40, 50, 60]],
+  ])('of retrained steps are sent again, whole, unless the ledger is older (%s)', (isNew, steps) => {
+    const desk = new Desk()
+    const ranks = [rank(0), rank(1)]
+    for (const { origin } of ranks) {
+      const body = { origin, first: 1, ledgerBefore: null, offset: 0, launches: true }
+      desk.note('joined', { ...body, ...(isNew && { recounts: true }) })
+    }
+    for (const pass of [[10, 20, 30, 40, 50, 60], [20, 30, 40, 50, 60]]) {
+      for (const one of ranks) {
+        desk.take(pass.reduce((sender, step) => says(sender, step), one))
+        desk.now += JOIN_TIMEOUT_MS
+      }
+    }
+    for (const one of ranks) desk.end(one)
+    const all = take(readCounts(desk.ledger, 1))
+    expect(all.map((one) => [one.step, one.ranks])).toEqual(steps.map((step) => [step, [0, 1]]))
+    expect(take(readCounts(desk.ledger, 4))).toEqual(all.slice(3))
+  })
+
+  it('of abandoned steps are not sent if the job ends before its rewind has a cut', () => {
+    const desk = new Desk()
+    const zero = rank(0)
+    const train = (steps: number[]) => steps.map((step) => says(zero.log({ loss: 1 }, step), step))
+    train([0, 1, 2, 3, 4])
+    zero.say(Kind.resume, { step: 2, rule: 2 })
+    train([2, 3])
+    desk.join(zero).take(zero).end(zero).note('session', { state: 'draining' })
+    expect(desk.state.timeline.dueCount).toBe(1)
+    desk.drain()
+    expect(take(readCounts(desk.ledger, 1)).map(({ step }) => step)).toEqual([0, 1, 2, 3])
   })
 
   it('are sent when all ranks have passed their step, unless they count something else', () => {
@@ -77,8 +113,9 @@ describe('counts for a backend', () => {
     desk.end(zero).end(one).note('session', { state: 'draining' }).drain()
     told.push(...take(live))
     expect(told.map(({ n }) => n)).toEqual(told.map((_, i) => i + 1))
-    expect(new Set(told.map(({ step }) => step)).size).toBe(told.length)
-    expect(told.length).toBe(new Set([5, 3, 9, 7, 1, 20, 30, 2, 40, 50, 6, 4, 10, 8]).size)
+    // Rank 1 logs step 2 twice.
+    const steps = told.map(({ step }) => step).toSorted((a, b) => a - b)
+    expect(steps).toEqual([1, 2, 2, 3, 4, 5, 6, 7, 8, 9, 10, 20, 30, 40, 50])
     for (const from of [1, 4, told.length]) {
       expect(take(readCounts(desk.ledger, from))).toEqual(told.slice(from - 1))
     }

@@ -231,3 +231,45 @@ it('gives a tracker each row with its own total as x, also after a rollback', ()
   const retrained = [5, 6, 7, 8, 9, 10].map((i) => [i, 20 + 100 * (i - 4)])
   expect([...sent].filter(([i]) => Number(i) >= 5 || Number(i) < 2)).toEqual([[0, 10], [1, 20], ...retrained])
 })
+
+it('adds up the rates of ranks of unequal speed, and divides the total by the time of the job', () => {
+  const desk = newDesk()
+  const trainers = launch(desk, 2)
+  for (const [rank, one] of trainers.entries()) {
+    const ms = rank === 0 ? 100 : 400
+    for (let step = 0; step <= 6000 / ms; step++)
+      one.log({ tokens: 100 }, step, { time: desk.now + step * ms })
+    desk.take(one).end(one)
+  }
+  const { rates, overall } = endRun(desk)
+  expect(rates.slice(0, 15).map(([, rate]) => rate)).toEqual(Array(15).fill(expect.closeTo(1250, 6)))
+  expect(overall).toBeCloseTo(1250, 6)
+})
+
+it.each([
+  ['before the first row closes', 0],
+  ['after rows have closed', 60_000],
+])('counts the values that precede the definition of another rank, which comes %s', (_, delayMs) => {
+  const desk = newDesk()
+  const trainers = [0, 1].map((rank) => new Trainer(rank, 2, desk.now, { mergeRules: 2 }))
+  for (const [rank, one] of trainers.entries()) {
+    if (rank === 0) one.say(Kind.define, RATE)
+    for (const step of [0, 0, 0, 1, 1, 2]) one.log({ tokens: 10 ** rank }, step)
+    desk.join(one)
+  }
+  desk.take(trainers[1]!, 6).now += delayMs
+  desk.decide()
+  for (const one of trainers) desk.take(one).end(one)
+  const { counts, totals } = endRun(desk)
+  expect([counts.map(([, count]) => count), totals.at(-1)]).toEqual([
+    [33, 22, 11],
+    [2, 66],
+  ])
+  if (delayMs > 0) return
+  const sent = []
+  for (const row of readRows(desk.ledger, 1)) {
+    if (row === 'idle') break
+    if (row !== 'busy' && row.row.metric === 'tokens') sent.push(row.row.value)
+  }
+  expect(sent).toEqual([33, 22, 11])
+})

@@ -62,6 +62,8 @@ it.each([
   ],
   ['seed=1, loss 0-2 | restarted, seed=2, loss 3-4', undefined],
   ['name=a, loss 0-2 | restarted, source=torchelastic, name=b, loss 0-2', undefined],
+  ['name=a, loss 0-2 | restarted, source=slurm-pmi2, name=b, loss 0-2', undefined],
+  ['name=a, loss 0-2 | restarted, source=pals, name=b, loss 0-2', undefined],
   ['loss 0-2, loss 0-2', undefined],
   ['loss 0-2 | loss 1-4', undefined],
   ['loss 0-2 | loss 2-4 | loss 2-6', undefined],

@@ -130,5 +130,7 @@ it('keep their histograms and confusion matrices out of the merged ones', () => 
 it('have a line in the status, which says where the points are', () => {
   expect(unmatchedText(0, 0, 'R')).toBeNull()
   expect(unmatchedText(7, 0, 'R')).toMatch(/^7 points in no row, .* rankzero export --points R$/)
-  expect(unmatchedText(0, 1, 'R')).toMatch(/^1 histogram or confusion matrix in no row, .* lower rank$/)
+  expect(unmatchedText(0, 1, 'R')).toMatch(
+    /^1 histogram or confusion matrix in no row, .* a step= that all ranks share$/,
+  )
 })

@@ -65,6 +65,8 @@ SECTIONS = {
         ("launch", "RunResult"),
         ("launch", "WorkerFailure"),
         ("launch", "SessionResult"),
+        ("launch", "SessionRun"),
+        ("launch", "Pending"),
     ],
     "Managing artifacts": [
         ("_logger/versions", "Artifact"),

@@ -17,6 +17,7 @@ const VARIABLES: readonly (readonly [string, string])[] = [
     + '`RANKZERO_LOCAL_RANK` and `RANKZERO_LOCAL_WORLD_SIZE`'],
   ['RANKZERO_PARENT_PID', 'Process that set the rank variables. They apply only to its descendants'],
   ['RANKZERO_RESUMES', 'Set by `rankzero run --resume`, to the rendezvous ID of its job'],
+  ['RANKZERO_RUN_KEY', 'Set by `rankzero run --key`, for `run.key`'],
   ['RANKZERO_RUN_NAME', 'Set by `rankzero run --name`, for `run.name` in Python'],
   ['RANKZERO_UNDECLARED', 'Set by `rankzero run` if it knows no other nodes, to its Slurm step or `none`'],
   ['RANKZERO_PEER_OF', "Set by `init()` for its helpers on such a node, to the head node's rendezvous ID"],

@@ -52,7 +52,7 @@ describe('health from the stream', () => {
 
   it('names a rank that stopped while others went on, and forgets it when it goes on', async () => {
     place = new Place()
-    const run = start(3, { T_STEPS: '3000' })
+    const run = start(3, { T_STEPS: '30000' })
     const all = await seen('all ranks', ({ lag }) => lag !== null && place.status().members.length === 3)
     const { pid } = all.members.find(({ rank }) => rank === 1)!
     await until('steps', 60_000, () => (place.picture()?.members[0]!.lastStep ?? 0) > 30)
@@ -62,6 +62,8 @@ describe('health from the stream', () => {
     expect(health.hang!.forMs).toBeGreaterThan(10_000)
     expect(health.hang!.others!).toBeGreaterThan(health.hang!.sinceStep + 100)
     expect((await place.run(['status'])).stdout).toMatch(/^health +rank 1 stopped: no record for /m)
+    await seen('its finding', ({ hang }) => hang?.finding !== undefined)
+    expect(place.status().findings).toMatchObject([{ kind: 'hang', ranks: [1] }])
     kill(pid, 'SIGCONT')
     await seen('no hang', ({ hang }) => hang === null)
     kill(run.child.pid, 'SIGTERM')

@@ -29,7 +29,10 @@ it('two ranks that resume after four replace their rows and the best value', asy
   expect(place.picture()!.metrics).toMatchObject([{ step: 9, best: { step: 8, value: 1.5 } }])
   await train(
     ['--nproc', '2', '--resume', 'latest'],
-    'if run.rank == 0: run.resume(step=4, metrics="l*")\n' +
+    // A rank that retrains before that call would cause an inferred rewind too.
+    `import os, time\nmark = "${place.root}/resumed"\n` +
+      'if run.rank == 0: run.resume(step=4, metrics="l*"); os.mkdir(mark)\n' +
+      'while not os.path.exists(mark): time.sleep(0.05)\n' +
       'for s in (4, 5, 6): run.log({"loss": 20 + run.rank}, step=s)',
   )
   expect(await exported()).toEqual([

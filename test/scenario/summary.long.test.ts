@@ -27,7 +27,7 @@ import json, rankzero, rankzero.reading
 facts = rankzero.reading._facts(rankzero.runs()._summaries[0])
 print(json.dumps([rankzero.read().summary, facts]))
 `
-const ASSIGNED = { 'test/acc': 0.75, by_rank: 0, hf_token: '***', model: { path: 'best.pt' } }
+const ASSIGNED = { 'test/acc': 0.75, by_rank: 0.5, hf_token: '***', model: { path: 'best.pt' } }
 const LAST = { metric: 'val/acc', step: 1, value: 0.5, best: { step: 0, value: 0.9 } }
 
 let place: Place
@@ -49,7 +49,8 @@ function expectAllMetrics(): void {
 it('status and runs have the summary; the order of keys is no difference between ranks', async () => {
   const { summary, params } = place.status()
   expect(summary![0]).toEqual({
-    key: 'by_rank', value: 0, divergence: [{ value: 0, ranks: '0' }, { value: 1, ranks: '1' }],
+    key: 'by_rank', value: 0.5, reduce: 'mean',
+    divergence: [{ value: 0, ranks: '0' }, { value: 1, ranks: '1' }],
   })
   expect(params).toEqual([{ key: 'optimizer', value: { eps: 2, lr: 1 } }])
   expect(place.json<RunSummary>(['runs', '--json']).summary).toEqual(ASSIGNED)
@@ -86,7 +87,7 @@ it('all metrics are listed without the ledger, and with it for a run of an earli
 it('the table of runs shows summary values, and data frames flatten nested values', async () => {
   const { stdout } = await place.run(['runs'])
   expect(stdout).toMatch(/last values +summary\n/)
-  expect(stdout).toContain('by_rank 0, hf_token ***, model {"path":"best.pt"}, … 1 more')
+  expect(stdout).toContain('by_rank 0.5, hf_token ***, model {"path":"best.pt"}, … 1 more')
   const read = await place.run(['/usr/bin/env', PYTHON, '-c', READER], envOf(place))
   expect(JSON.parse(read.stdout)[1]).toMatchObject({
     'params.optimizer.lr': 1, 'params.optimizer.eps': 2, 'summary.model.path': 'best.pt',

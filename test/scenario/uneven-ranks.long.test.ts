@@ -169,7 +169,7 @@ it.each(['node', 'python', 'wandb', 'comet', 'tensorboard', 'mlflow'])(
 
 describe('an installed package', () => {
   const UNEQUAL = /rank 0 logged 'extra' without a step in 5 calls, and rank 1 in 6\. .* Pass a step= .*/g
-  const CHILDREN = /concurrent processes of one rank .* at one step in 'fixed', and .*/g
+  const CHILDREN = /several processes of one rank .* at one step in 'fixed', and .*/g
   const REPEATS = /several values at one step in 'size' and 'return', and .*/g
 
   async function expectWarnings(place: Place, stderr: string, patterns: readonly RegExp[]): Promise<void> {

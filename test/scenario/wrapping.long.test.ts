@@ -138,7 +138,7 @@ wandb.log({"loss": 8, "at": 60})`
 it('--take survives PYTHONPATH where rankzero is installed, and status shows the declared axis', async () => {
   const { stderr } = await wrap(`PYTHONPATH=. ${INSTALLED} ${script(place, WANDB)}`, '--take', 'wandb')
   expect(stderr).not.toContain('--take')
-  expect((await place.run(['status'])).stdout).toMatch(/^val +30 +7 .* at\n[^]*^loss +60 +8 .* at$/m)
+  expect((await place.run(['status'])).stdout).toMatch(/^val +0 +7 .* 30\n[^]*^loss +1 +8 .* 60$/m)
   const loaded = 'import sys; print([name for name in sys.modules if "rankzero" in name])'
   expect((await place.run([INSTALLED, '-c', loaded])).stdout).toBe('[]\n')
 })

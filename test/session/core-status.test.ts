@@ -41,6 +41,21 @@ describe('final status', () => {
     expect(status(members, seen).failed.map((f) => f.rank)).toEqual([1])
   })
 
+  const started = (at: number): Seen => ({ host: 'h', at, event: { type: 'started', command: '', nproc: 2 } })
+  const signal: Seen = { host: 'h', at: 4000, event: { type: 'signal', signal: 'SIGTERM' } }
+  const again = (end: object) =>
+    member(0, { ...gone(end), attempt: 2, pid: 200, startedAt: 3000, endedAt: 3900 })
+  it.each([
+    ['before any rank has joined', [], [started(0), started(2500), signal], 'killed'],
+    ['after one has joined', [again({ signal: 'SIGTERM' })], [signal], 'killed'],
+    ['past its supervisor', [again({ signal: 'SIGTERM' })], [], 'killed'],
+    ['after another crash', [again({ exit: 1 })], [signal], 'failed'],
+    ['without a next attempt', [], [started(0), signal], 'failed'],
+  ])('after a crash, a next attempt that is stopped %s', (_, second, seen, expected) => {
+    const first = [member(0, gone({ signal: 'SIGTERM' })), member(1, gone({ exit: 1 }))]
+    expect(status([...first, ...second], seen).status).toBe(expected)
+  })
+
   it('is killed instead of finished when SIGTERM has interrupted the last attempt of a rank', () => {
     const interrupted = member(0, { endRecord: { exit: 0, logged: 1, refused: 0, interrupted: true } })
     const event = { type: 'signal', signal: 'SIGTERM', by: 'preemption' } as const

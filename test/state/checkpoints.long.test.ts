@@ -6,7 +6,7 @@ import { gapsOf } from '../../lib/query/status/gaps.ts'
 import { histogramOf } from '../../lib/record/histogram.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { continuationsOf } from '../../lib/state/rewinds/continuations.ts'
-import { launchViews } from '../../lib/state/membership/launch-views.ts'
+import { rewindViews } from '../../lib/state/membership/launch-views.ts'
 import type { CutBody } from '../../lib/state/types.ts'
 import { rounds } from '../setup/tier.ts'
 import type { Desk } from './desk.ts'
@@ -140,7 +140,7 @@ describe('load_state_dict()', () => {
     slow.time = 9500
     const desk = deliver(deliver(newDesk(), [first.train(4, 20, loss(1))]), [fast, slow.load(state)])
     expect(stepsOf(desk, 'loss')).toEqual(upTo(8))
-    expect(launchViews(desk.state.timeline).rewinds).toHaveLength(1)
+    expect(rewindViews(desk.state.timeline).rewinds).toHaveLength(1)
   })
 
   test.each([
@@ -176,7 +176,7 @@ describe('load_state_dict()', () => {
     const state = one.train(6, 7, loss(1)).save()
     const desk = newDesk().join(one).take(one, seq).end(one, { seq, logged: 6, estimated: true })
     deliver(desk, [new Trainer(0, 1, 99_000).load(state).train(8, 8, loss(2))])
-    expect(launchViews(desk.state.timeline).rewinds).toHaveLength(1)
+    expect(rewindViews(desk.state.timeline).rewinds).toHaveLength(1)
     expect(stepsOf(desk, 'loss')).toEqual([...upTo(5), 8])
   })
 
@@ -204,7 +204,7 @@ describe('load_state_dict()', () => {
     const more = whose === 'another run' ? {} : { jobRole: 'eval' }
     deliver(desk, [new Trainer(0, 1, 9000, more).load(state)])
     expect(lastLine(desk)).toContain(`a state of ${whose}, so this history is unchanged`)
-    expect([stepsOf(desk, 'loss'), launchViews(desk.state.timeline).rewinds]).toEqual([upTo(5), undefined])
+    expect([stepsOf(desk, 'loss'), rewindViews(desk.state.timeline).rewinds]).toEqual([upTo(5), undefined])
   })
 })
 

@@ -113,7 +113,7 @@ export function finalRows(desk: Desk): Brief[] {
   expect(shown.map(({ metric }) => metric).sort()).toEqual([...last.keys()])
   for (const view of shown) {
     // A row has none of the fields that describe the whole metric.
-    const ignored = { best: null, goal: null, overall: null, stepMetric: null }
+    const ignored = { abandonedUpTo: null, best: null, goal: null, overall: null, stepMetric: null }
     expect({ ...last.get(view.metric), ...ignored }).toMatchObject({ ...view, ...ignored })
   }
   expect(desk.restart().state.metrics(100)).toEqual(shown)

@@ -6,7 +6,8 @@ import { points, rows } from '../../lib/query/tables/export-rows.ts'
 import { SUMMARY_BYTES_MAX } from '../../lib/query/limits.ts'
 import { histogramOf } from '../../lib/record/histogram.ts'
 import { Kind } from '../../lib/record/index.ts'
-import { largestWorldSize, launchViews } from '../../lib/state/membership/launch-views.ts'
+import { launchFields } from '../../lib/query/status/launch-history.ts'
+import { largestWorldSize } from '../../lib/state/membership/launch-views.ts'
 import { outcomeOf, roleViews } from '../../lib/state/outcome.ts'
 import type { Desk } from './desk.ts'
 import { deliver, finalRows, launchOf, newDesk, recompute, Trainer, type Brief } from './resume-desk.ts'
@@ -69,7 +70,7 @@ describe('launches', () => {
     expect(finalRows(desk)).toEqual([...span(0, 3, 1, 4), ...span(4, 9, 2, 2)])
     expect([...points(desk.ledger)].filter(({ superseded }) => superseded)).toHaveLength(16)
     expect(largestWorldSize(desk.state.roster, desk.state.timeline)).toBe(4)
-    expect(launchViews(desk.state.timeline).launches).toMatchObject([{ ranks: 4 }, { launch: 2, ranks: 2 }])
+    expect(launchFields(desk.state).launches).toMatchObject([{ ranks: 4 }, { launch: 2, ranks: 2 }])
   })
 
   test('a launch starts with its earliest process, whichever joins first', () => {
@@ -78,10 +79,7 @@ describe('launches', () => {
       for (const one of launch) desk.join(one.train(0, 3, loss(1))).take(one)
       for (const one of launch) desk.end(one).decide()
     }
-    expect(launchViews(desk.state.timeline).launches).toMatchObject([
-      { startedAt: 1000 },
-      { startedAt: 2000 },
-    ])
+    expect(launchFields(desk.state).launches).toMatchObject([{ startedAt: 1000 }, { startedAt: 2000 }])
   })
 
   test('a ledger of an earlier version keeps replacing values by rank', () => {
@@ -121,7 +119,7 @@ describe('launches', () => {
     desk.join(heir).take(heir)
     if (other === 'out of reach') {
       for (let i = 0; i < 3; i++, desk.now += 40_000) desk.decide()
-      expect(launchViews(desk.state.timeline).launches).toHaveLength(2)
+      expect(launchFields(desk.state).launches).toHaveLength(2)
     }
     one!.time = 2000
     desk.take(one!.train(4, 5, loss(1))).decide()
@@ -337,6 +335,15 @@ describe('a job with restarts and rollbacks', () => {
     })
     return { trainers, table: [...table.values()].sort((a, b) => a[1] - b[1]) }
   }
+
+  test('is retrained although a rank made one rollback itself, and only followed another', () => {
+    const of = (back: number, steps: number, callers: 'all' | 'one') => ({ back, steps, callers, value: 0 })
+    const { trainers, table } = play([
+      { size: 2, calls: false, stints: [of(0, 2, 'all'), of(1, 2, 'one'), of(1, 3, 'all')] },
+      { size: 1, calls: false, stints: [of(2, 2, 'all')] },
+    ])
+    expect(finalRows(deliver(newDesk(), trainers))).toEqual(table)
+  })
 
   test('has the rows, last and best value of a single process, in any order of arrival', async () => {
     await fc.assert(

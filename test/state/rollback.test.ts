@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { points, rows } from '../../lib/query/tables/export-rows.ts'
 import { Kind } from '../../lib/record/index.ts'
-import { launchViews } from '../../lib/state/membership/launch-views.ts'
+import { rewindViews } from '../../lib/state/membership/launch-views.ts'
 import type { Desk } from './desk.ts'
 import { deliver, finalRows, launchOf, newDesk, recompute, Trainer } from './resume-desk.ts'
 
@@ -242,7 +242,7 @@ describe('while the job runs', () => {
 test('status lists a rollback once for all callers, and export keeps the superseded points', () => {
   const ranks = pair().map((one) => one.resume(2).train(2, 4, loss(2)).resume(2).train(2, 2, loss(3)))
   const desk = deliver(newDesk(), ranks)
-  expect(launchViews(desk.state.timeline).rewinds).toMatchObject([{ step: 2 }, { step: 2 }])
+  expect(rewindViews(desk.state.timeline).rewinds).toMatchObject([{ step: 2 }, { step: 2 }])
   const ofRank0 = [...points(desk.ledger)].filter(({ rank }) => rank === 0)
   expect(ofRank0).toHaveLength(10)
   expect(ofRank0.filter(({ superseded }) => !superseded).map(({ value }) => value)).toEqual([1, 1, 3])

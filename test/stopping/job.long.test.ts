@@ -175,7 +175,7 @@ import { openSession } from '${join(CLI, '../../launch.js')}'
 const session = await openSession({ worldSize: 2 })
 const train = (steps) => session.run([process.execPath, '${script(place, worker, 'worker.mjs')}', steps])
 const [first] = await Promise.all([train('Infinity'), session.requestStop()])
-assert.deepEqual(first, { failures: [], stopped: true })
+assert.deepEqual(first, { failures: [], stopped: true, runs: [session.id] })
 if (process.argv[2]) await session.restart(), assert.equal((await train('60')).stopped, false)
 console.log(fs.readFileSync('steps', 'utf8') + (await session.end()).status)`
   const argv = [process.execPath, script(place, launcher, 'launch.mjs')]
@@ -198,7 +198,7 @@ while how == "asked" and not run.should_stop():
   const launcher = `import sys, rankzero.launch
 with rankzero.launch.open_session() as session:
     for how in ("asked", "unasked", "too late", "without init"):
-        print(how, *session.run([sys.executable, "train.py", how]))`
+        print(how, *session.run([sys.executable, "train.py", how])[:2])`
   const { stdout, stderr } = await place.run([PYTHON, script(place, launcher, 'launch.py')], envOf(place))
   expect(stdout, stderr).toBe('asked [] True\nunasked [] False\ntoo late [] False\nwithout init [] True\n')
   expect(stderr).toContain('later commands still run')

@@ -77,3 +77,19 @@ test('gets no abandoned value if it is sent afterwards', async () => {
   expect(loss).toEqual(place.rows().map(({ step, value }) => [step, value]))
   expect(place.audit()).toMatchObject({ balanced: true, complete: true })
 })
+
+test('replaces the extremes of a retrained step whose ranks now agree, and adds none elsewhere', async () => {
+  const { place, ok } = newRun('agree')
+  const text = `import sys, rankzero
+run = rankzero.init(project="agree")
+for step in range(4):
+    run.log({"loss": 5 if sys.argv[1] == "same" else run.rank, "lr": 1}, step=step)`
+  const flags = ['--key', 'k', '--resume', 'allow', '--nproc', '2', ...LIVE]
+  for (const how of ['differ', 'same']) await ok('run', ...flags, '--', PYTHON, script(place, text), how)
+  const series = read(server, 'agree')[0]?.series ?? {}
+  const newest = (name: string) => [...new Map(series[name]).values()].map(Number)
+  expect(['loss', 'loss/min', 'loss/max', 'loss/std'].map(newest)).toEqual([5, 5, 5, 0].map(fourTimes))
+  expect(Object.keys(series).filter((name) => name.startsWith('lr'))).toEqual(['lr'])
+})
+
+const fourTimes = (value: number): number[] => [value, value, value, value]

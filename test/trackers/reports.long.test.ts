@@ -242,7 +242,7 @@ it('sync delivers to the corrected address of a server that has received nothing
   await until('the end', 90_000, () => place.picture()?.state === 'ended')
   expect(done.stderr).toMatch(/backend comet cannot deliver: .*ECONNREFUSED/)
   const synced = await place.run(['sync'], env)
-  expect([synced.code, synced.stdout]).toEqual([0, expect.stringContaining('(6 to backends), 0 pending')])
+  expect([synced.code, synced.stdout]).toEqual([0, expect.stringContaining(' 6 points delivered, 0 pending')])
 })
 
 it.each(['rankzero run', 'Python init()'])('%s, sync and status name what was rejected', async (how) => {

@@ -164,6 +164,11 @@ it('marks the restarts and rewinds of a metric, once each and only within the cu
     [22, 'Restarted and rewound to step 22'],
     [80, 'Restarted'],
   ])
+  const restarts = run.restarts.map((one) => ({ ...one, changed: `lr at ${one.at}` }))
+  expect(marksOf({ ...run, restarts }, 'loss', { xs: columns.step, columns }, true)).toMatchObject([
+    { x: 22, kind: 'change', text: 'Restarted and rewound to step 22. Changed lr at 25000' },
+    { x: 80, kind: 'change', text: 'Restarted. Changed lr at 75000' },
+  ])
 })
 
 it.each([

@@ -55,13 +55,29 @@ class CometChoicesTest(CometTest):
                 start()
                 self.assertEqual(self.choices().get("cometOff"), expected)
 
-    def test_choices_for_an_active_run_are_reported_as_ignored(self):
+    def test_an_active_run_gets_the_switches_but_not_the_workspace(self):
         rankzero.init()
-        self.start(log_env_details=False)
-        self.assertIn("switches are ignored", self.stderr())
+        self.start(log_env_details=False, workspace="team")
+        self.assertIn("workspace is ignored", self.stderr())
+        self.assertIn({"choices": {"cometOff": ["env_details"]}}, self.take_journal().bodies(Kind.facts))
+
+    def test_the_ignore_lists_apply_to_what_a_framework_logs(self):
+        env = {"COMET_LOGGING_PARAMETERS_IGNORE": "hf:data", "COMET_LOGGING_METRICS_IGNORE": "hf:secret"}
+        with mock.patch.dict(os.environ, env):
+            experiment = self.start()
+        experiment._log_parameters({"data": "x", "lr": 1}, framework="hf")
+        experiment._log_metrics({"secret": 1, "loss": 2}, framework="hf")
+        experiment._log_metrics({"secret": 3}, framework="other")
+        self.assertEqual((experiment.params, experiment.metrics), ({"lr": 1}, {"loss": 2, "secret": 3}))
 
 
 class WandbChoicesTest(DropInTest):
+    def test_an_event_is_stored_as_text(self):
+        self.addCleanup(wandb.teardown)
+        wandb.init().log_event("checkpoint", "saved", attributes={"epoch": 1})
+        lines = [body["line"] for body in self.take_journal().bodies(Kind.text)]
+        self.assertEqual(lines, ["event checkpoint (info) saved {'epoch': 1}"])
+
     def setUp(self):
         super().setUp()
         self.use(mock.patch.multiple(wandb, run=None, config={}, summary={}))

@@ -29,6 +29,7 @@ OPENED = {
     "added": ["RANKZERO_RUN", "RANK", "WORLD_SIZE"],
 }
 ERROR = {"error": {"code": "COLLISION", "message": "the key is held", "remedy": "Use another key."}}
+ENDED = {"id": "r1", "status": "finished", "runs": [], "job": {}}
 EXIT = object()
 
 
@@ -38,10 +39,10 @@ class Supervisor:
     pid = 2**22 + 1  # Above Linux's limit, so a forwarded interrupt reaches no process.
 
     def __init__(self, **replies):
-        self.replies = {"open": OPENED, "end": {"id": "r1", "status": "finished"}, **replies}
+        self.replies = {"open": OPENED, "end": ENDED, **replies}
         self.requests = []
 
-    def start(self, argv, stderr, replies):
+    def start(self, argv, stderr, replies, has_stdout):
         ours, theirs = os.pipe()
         self.stdin = os.fdopen(theirs, "wb")
         self._thread = threading.Thread(target=self._serve, args=(ours, os.dup(replies)), daemon=True)
@@ -150,9 +151,9 @@ class Environment(SessionTest):
 class Running(SessionTest):
     def test_sends_the_command_and_returns_the_failures(self):
         failure = {"rank": 1, "pid": 7, "exitCode": 3, "signalCode": None}
-        session = self.open({"run": {"failures": [failure], "stopped": False}})
+        session = self.open({"run": {"failures": [failure], "stopped": False, "runs": ["r1"]}})
         result = session.run(["python", Path("train.py")], env={"A": "1", "B": None})
-        self.assertEqual(result, ([launch.WorkerFailure(1, 7, 3, None, None)], False))
+        self.assertEqual(result, ([launch.WorkerFailure(1, 7, 3, None, None)], False, ["r1"]))
         session.run(["true"], cwd="sub")
         session.end()
         self.assertEqual(self.supervisor.types(), ["open", "run", "run", "end"])
@@ -166,19 +167,19 @@ class Running(SessionTest):
 
     def test_abort_stops_the_workers_once(self):
         abort = threading.Event()
-        session = self.open({"run": abort.set, "stop": {"failures": [], "stopped": True}})
+        session = self.open({"run": abort.set, "stop": {"failures": [], "stopped": True, "runs": ["r1"]}})
         self.assertTrue(session.run(["true"], abort=abort).stopped)
         session.end()
         self.assertEqual(self.supervisor.requests[2], {"type": "stop"})
         self.assertEqual(self.supervisor.types(), ["open", "run", "stop", "end"])
 
     def test_an_interrupt_stops_the_workers_and_leaves_no_reply_behind(self):
-        session = self.open({"stop": {"failures": [], "stopped": True}})
+        session = self.open({"stop": {"failures": [], "stopped": True, "runs": ["r1"]}})
         abort = mock.Mock(**{"is_set.side_effect": KeyboardInterrupt})
         with self.assertRaises(KeyboardInterrupt):
             session.run(["true"], abort=abort)
         self.assertEqual(self.supervisor.requests[2], {"type": "stop", "isInterrupt": True})
-        self.assertEqual(session.end(), ("r1", "finished"))
+        self.assertEqual(session.end(), ("r1", "finished", []))
 
     def test_a_command_that_cannot_start_leaves_the_session_usable(self):
         session = self.open({"run": ERROR})
@@ -189,7 +190,7 @@ class Running(SessionTest):
         def request_from_another_thread():
             session.request_stop()
 
-        reply = {"failures": [], "stopped": True}
+        reply = {"failures": [], "stopped": True, "runs": ["r1"]}
         session = self.open({"run": request_from_another_thread, "request-stop": reply})
         self.assertTrue(session.run(["true"]).stopped)
         session.end()
@@ -222,7 +223,7 @@ class Running(SessionTest):
 class Ending(SessionTest):
     def test_ends_once_and_then_refuses_workers(self):
         session = self.open()
-        self.assertEqual([session.end(3), session.end()], [("r1", "finished")] * 2)
+        self.assertEqual([session.end(3), session.end()], [("r1", "finished", [])] * 2)
         self.assertEqual(self.supervisor.requests[1:], [{"type": "end", "isUnused": True, "exitCode": 3}])
         self.assertEqual(session.dir, "/runs/r1")
         for call in (session.env, session.restart, lambda: session.run(["true"])):
@@ -235,9 +236,21 @@ class Ending(SessionTest):
         self.assertFalse(self.supervisor.requests[-1]["isUnused"])
 
     def test_follows_the_run_that_the_script_resumed(self):
-        session = self.open({"end": {"id": "r0", "status": None}})
-        self.assertEqual(session.end(), ("r0", None))
+        session = self.open({"end": {**ENDED, "id": "r0", "status": None}})
+        self.assertEqual(session.end(), ("r0", None, []))
         self.assertEqual((session.id, session.dir), ("r0", "/runs/r0"))
+
+    def test_sync_passes_the_ended_job_to_a_new_supervisor(self):
+        pending = {"backend": "mlflow", "points": 3, "files": 0, "fault": "refused"}
+        run = {"id": "r1", "status": "finished", "links": {}, "pending": [pending]}
+        session = self.open({"end": {**ENDED, "runs": [run], "job": {"n": 1}}}, backend="mlflow")
+        self.assert_raises_code("USAGE", session.sync)
+        self.assertEqual(session.end().runs[0].pending, [launch.Pending(**pending)])
+        second = Supervisor(open={**ENDED, "runs": [{**run, "pending": []}]})
+        with mock.patch.object(launch, "start_command", second.start):
+            self.assertEqual(session.sync().runs, [launch.SessionRun("r1", "finished", {}, [])])
+        (request,) = second.requests
+        self.assertEqual((request["sync"], request["options"]), ({"n": 1}, {"backend": "mlflow"}))
 
     def test_a_lost_supervisor_is_an_error_each_time(self):
         session = self.open({"end": EXIT})

@@ -40,6 +40,11 @@ class StoreAddress(ClientTest):
         os.environ["MASTER_ADDR"] = "other"
         self.assertEqual(self.candidates(tcp_store("node0")), ["other"])
 
+    def test_the_group_corrects_a_guessed_world_size(self):
+        os.environ.update(PALS_APID="a", PALS_RANKID="1", PALS_WORLD_SIZE="8")
+        self.join_group(tcp_store("node0"))
+        self.assertEqual(rankzero.init().world_size, 2)
+
     def test_a_store_without_a_host_is_ignored(self):
         self.assertIsNone(self.candidates(SimpleNamespace(path="file")))
 

@@ -19,6 +19,8 @@ class OptOuts(TestCase):
             (None, {"WANDB__DISABLE_STATS": "1"}, "x_disable_stats = false", ["x_disable_stats"]),
             (None, {}, "ignore_globs = *.a,*.b", ["ignore_globs=*.a", "ignore_globs=*.b"]),
             ({"x_save_requirements": False, "host": os.uname().nodename}, {}, "", ["x_save_requirements"]),
+            ({"x_stats_keep": ("*",), "x_stats_drop": ["host.network"]}, {}, "", ["x_stats_drop"]),
+            ({"x_stats_keep": []}, {}, "", ["x_stats_keep"]),
             ({"host": "cluster", "console": "off"}, {}, "", ["console", "host=cluster"]),
         ]
         for settings, variables, stored, expected in cases:

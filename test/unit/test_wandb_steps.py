@@ -3,6 +3,7 @@
 from fractions import Fraction
 from unittest import mock
 
+import rankzero
 from rankzero import wandb
 from rankzero._base import messages
 from rankzero._base.format import Kind
@@ -173,8 +174,8 @@ class HistoryTest(WandbTest):
 class DefineMetricTest(WandbTest):
     def declared(self):
         """The best value and the axis of each metric, as last declared."""
-        bodies = self.finish().bodies(Kind.define)
-        return {body["metric"]: (body.get("best"), body.get("stepMetric")) for body in bodies}
+        own = [body for body in self.finish().bodies(Kind.define) if "summary" not in body]
+        return {body["metric"]: (body.get("best"), body.get("stepMetric")) for body in own}
 
     def test_declarations(self):
         cases = [
@@ -205,7 +206,9 @@ class DefineMetricTest(WandbTest):
         run.log({"loss": 1, "epoch": 7})
         journal = self.finish()
         self.assertEqual(journal.logged, [(0, {"loss": 1, "epoch": 7})])
-        self.assertEqual([body["stepMetric"] for body in journal.bodies(Kind.define)], ["epoch"])
+        self.assertEqual(
+            [body.get("stepMetric") for body in journal.bodies(Kind.define)], [None, "epoch", None]
+        )
 
     def test_summaries(self):
         run = self.start()
@@ -228,6 +231,26 @@ class DefineMetricTest(WandbTest):
                     run.define_metric(pattern, **options)
                 self.assertEqual(dict(run.summary.items()).get(name), expected)
         self.assertNotIn("define_metric", self.stderr())
+
+    def test_a_summary_is_declared_and_no_statistic_is_assigned(self):
+        run = self.start()
+        run.define_metric("a", summary="max")
+        run.define_metric("a", summary="mean")
+        run.define_metric("b*", summary="min,none")
+        run.log({"a": 1, "b": 2})
+        journal = self.finish()
+        declared = {one["metric"]: one["summary"] for one in journal.bodies(Kind.define) if "summary" in one}
+        self.assertEqual(declared, {"a": ["max", "mean"], "b*": []})
+        self.assertEqual([one for one in journal.bodies(Kind.facts) if "summary" in one], [])
+
+    def test_logging_a_key_withdraws_its_assignment(self):
+        run = self.start()
+        run.summary["a"] = 0
+        run.log({"a": 1})
+        run.log({"a": 2})
+        self.assertEqual((run.summary["a"], rankzero.run.summary["a"]), (2, 2))
+        facts = [one for one in self.finish().bodies(Kind.facts) if {"summary", "unassigned"} & set(one)]
+        self.assertEqual(facts, [{"summary": {"a": 0}}, {"unassigned": "a"}])
 
     def test_an_unknown_summary_is_reported(self):
         run = self.start()

@@ -6,6 +6,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { buffer } from 'node:stream/consumers'
 import { gunzipSync } from 'node:zlib'
+import { FakeArtifacts } from './artifact-server.js'
 
 export const API_KEY = '0123456789'.repeat(4)
 const LOGIN = `Basic ${Buffer.from(`api:${API_KEY}`).toString('base64')}`
@@ -154,6 +155,7 @@ export class FakeWandb {
   url = ''
   /** @type {FakeRun[]} */
   runs = []
+  artifacts = new FakeArtifacts()
   /** @type {Request[]} */
   requests = []
   /** @type {(request: Request) => Fault | null | undefined} Asked for each request. */
@@ -242,6 +244,10 @@ export class FakeWandb {
       const result = this.#graphql(operation, body.variables ?? {})
       return result ? { data: result } : { errors: [{ message: `unknown operation ${operation}` }] }
     }
+    if (path.startsWith('/artifact/')) {
+      this.artifacts.store(...path.split('/').slice(2).map(decodeURIComponent), data)
+      return {}
+    }
     const [project, name, file] = path.split('/').slice(3).map(decodeURIComponent)
     const run = this.#find(project, name)
     if (run === undefined) return null
@@ -253,8 +259,18 @@ export class FakeWandb {
   #graphql(operation, variables) {
     const { project, name, run, files } = variables
     switch (operation) {
+      case 'GetDefaultEntity':
       case 'Viewer':
-        return { viewer: { id: 'user', entity: ENTITY, username: 'user', flags: '{}', teams: { edges: [] } } }
+        return {
+          viewer: {
+            id: 'user',
+            entity: ENTITY,
+            username: 'user',
+            email: '',
+            flags: '{}',
+            teams: { edges: [] },
+          },
+        }
       case 'ServerFeaturesQuery':
         return { serverInfo: { features: [] } }
       case 'UpsertBucket':
@@ -279,7 +295,7 @@ export class FakeWandb {
         return { createRunFiles: { runID: `id-${run}`, uploadHeaders: [], files: targets } }
       }
       default:
-        return null
+        return this.artifacts.graphql(operation, variables, this.url)
     }
   }
 

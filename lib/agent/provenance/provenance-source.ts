@@ -7,7 +7,7 @@
  * nothing that a repository names, and refuses the repository of another user as it always does; what comes
  * back is bounded, whatever the size of repository or diff.
  */
-import { arch, release, type } from 'node:os'
+import { arch, release, type, userInfo } from 'node:os'
 import { procPath, WITHIN } from '../../base/platform.ts'
 import { ask, parseJson } from '../../base/subprocess.ts'
 import { GPU_QUERY_MS, PATCH_BYTES_MAX, PROVENANCE_MS } from '../limits.ts'
@@ -162,7 +162,16 @@ export async function commandOf(pid: number): Promise<MadeBy | null> {
   return { command: commandLine(short) }
 }
 
-export const systemOf = (): MadeBy => ({ os: `${type()} ${release()} ${arch()}` })
+export const systemOf = (): MadeBy => ({ os: `${type()} ${release()} ${arch()}`, ...userOf() })
+
+/** In the order of Python's `getpass`, which trackers use. A container's user may have no name. */
+function userOf(): MadeBy {
+  try {
+    return { user: process.env['LOGNAME'] || process.env['USER'] || userInfo().username }
+  } catch {
+    return {}
+  }
+}
 
 /** Null: there are none. */
 export async function gpusOf(): Promise<MadeBy | null> {

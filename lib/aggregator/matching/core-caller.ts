@@ -6,6 +6,9 @@ import type { PayloadCall, ValuesCall } from '../../state/calls/marked-calls.ts'
 import { CALL_KINDS_MAX } from '../../state/limits.ts'
 import type { Member } from '../../state/model.ts'
 import { MATCH_FIRST_CALLS } from '../limits.ts'
+import { CallTimes } from './core-call-times.ts'
+import { isLonger, wasSkipped } from './core-longer-calls.ts'
+import type { Merged } from './core-merged-names.ts'
 import { overlap, pairOf, type Pair } from './core-pairs.ts'
 
 /** A pair, and how many kinds of either process it takes into account. */
@@ -18,6 +21,8 @@ interface KnownPair {
 
 interface Relation {
   pairs: Map<CallKind, KnownPair>
+  /** Whether each longer kind of the leader is a call of its own. Absent until that is known. */
+  extras: Map<CallKind, boolean>
   /** The two most frequent calls that both make, and the numbers of calls and kinds when they were chosen. */
   references: Pair[]
   calls: number
@@ -34,6 +39,8 @@ export interface Question {
   waitedMs: number
   /** Nothing more will come from the process. */
   isComplete: boolean
+  /** Which of its names have `merge`. Few calls need to know. */
+  merged: () => Merged
 }
 
 /** The batch of a surplus call. */
@@ -60,6 +67,8 @@ export class Caller {
   isImpatient = false
   /** No lower rank has joined in the first names that it logged. */
   logsAlone = false
+  /** False once it has seen all ranks log, or has given up on that. */
+  isAwaitingRanks = true
   /** Its script has passed a step since its last call without one. */
   namesSteps = false
   /** Some of its metrics have steps of their own. */
@@ -70,6 +79,7 @@ export class Caller {
   seenTick: number
   /** For a leader: the rows that surplus calls of other ranks have taken. */
   claims: Map<string, Claim> | null = null
+  readonly times = new CallTimes()
   readonly #seen = new Map<CallKind, number>()
   readonly #relations = new Map<Caller, Relation>()
   readonly #commonNames = new Map<CallKind, { names: string[]; kinds: number }>()
@@ -154,9 +164,29 @@ export class Caller {
         ({ names }) => overlap(names, kind.names) > 0,
       )
     const pair = isAffected ? pairOf(kind, this.log, leader.log, measure) : known.pair
+    if (pair !== null && isAffected) this.#dropExtras(leader, pair)
     if (pair?.isPartial === true) pair.isIgnored ||= known?.pair?.isIgnored === true
     pairs.set(kind, { pair, measure, mine: mine.length, theirs: theirs.length })
     return pair
+  }
+
+  /** Whether it is still open if a longer kind of the leader is a call of its own. */
+  isUndecided(leader: Caller, kind: CallKind): boolean {
+    return !this.#relationTo(leader).extras.has(kind)
+  }
+
+  decide(leader: Caller, kind: CallKind, isExtra: boolean): void {
+    const { pairs, extras } = this.#relationTo(leader)
+    extras.set(kind, isExtra)
+    for (const { pair } of isExtra ? pairs.values() : []) if (pair !== null) this.#dropExtras(leader, pair)
+  }
+
+  #dropExtras(leader: Caller, pair: Pair): void {
+    const { extras } = this.#relationTo(leader)
+    for (const kind of pair.theirs.filter((one) => isLonger(one, pair))) {
+      if (!extras.has(kind) && wasSkipped(pair, kind, leader.log)) extras.set(kind, true)
+      if (extras.get(kind) === true) pair.theirs = pair.theirs.filter((one) => one !== kind)
+    }
   }
 
   /** The most frequent call that both make, other than `kind`. */
@@ -192,7 +222,7 @@ export class Caller {
     let relation = this.#relations.get(leader)
     if (relation === undefined) {
       if (this.#relations.size >= RELATIONS_MAX) this.#relations.clear()
-      relation = { pairs: new Map(), references: [], calls: 0, kinds: 0 }
+      relation = { pairs: new Map(), extras: new Map(), references: [], calls: 0, kinds: 0 }
       this.#relations.set(leader, relation)
     }
     return relation

@@ -4,7 +4,7 @@
  * It works on a copy of the state's call logs, because a call can be the partner of another before either is
  * committed. The batches of a process must come in order, each exactly once.
  */
-import { present } from '../../base/assert.ts'
+import { present, valueAt } from '../../base/assert.ts'
 import { markOf, Placement, placementOf, tickOf } from '../../record/call-mark.ts'
 import { Kind } from '../../record/index.ts'
 import {
@@ -30,6 +30,7 @@ import { jsonOf } from '../../state/payload.ts'
 import type { Batch } from '../../wire/index.ts'
 import { Caller } from './core-caller.ts'
 import { LoadedSteps, type Patience } from './core-loaded-steps.ts'
+import { MergedNames, type Merged } from './core-merged-names.ts'
 import type { Pair } from './core-pairs.ts'
 import { mayShareRank, SharedSteps } from './core-shared-steps.ts'
 import {
@@ -68,6 +69,7 @@ export class Matcher implements Leaders {
   readonly #callers = new Map<number, Caller>()
   readonly #shared = new SharedSteps((member, layout) => this.#namesOf(member, layout))
   readonly #loaded: LoadedSteps
+  readonly #merged: MergedNames
   /** The layouts that processes have defined in batches which the state may not have applied yet. */
   readonly #definitions = new Map<Member, Definition[]>()
   /** By role, then by name: no rank below this one has logged it without a step. */
@@ -79,6 +81,7 @@ export class Matcher implements Leaders {
     const members = state.roster.list
     this.#logs = structuredClone(state.calls)
     this.#members = members
+    this.#merged = new MergedNames(state.inside().metrics.merges)
     this.#loaded = new LoadedSteps(state, (member, layout) => this.#namesOf(member, layout))
     for (const index of this.#logs.logs.keys()) {
       const caller = this.#callerOf(present(members[index], 'a call log has a member'))
@@ -94,6 +97,7 @@ export class Matcher implements Leaders {
   see(member: Member, batch: Batch, from = batch.firstSeq): Matching | null {
     if (!mayShareRank(member)) return null
     this.#define(member, batch)
+    this.#merged.see(member, batch)
     const hasLoaded = this.#loaded.see(member, batch, from)
     if (!this.#shared.see(member, batch, hasLoaded || hasPeers(member))) return null
     const matching = this.begin(batch, from)
@@ -145,6 +149,8 @@ export class Matcher implements Leaders {
       if (caller === undefined) continue
       addCall(caller.log, kind, call.mark, call.step)
       caller.previousStep = answer
+      if (call.type === 'values' && kind !== null && caller.log.tick === 0)
+        caller.times.add(kind, caller.log, valueAt(call.group.times, call.index))
       if (call.type === 'values' && answer !== NO_ROW) caller.previousValues = call
     }
     return null
@@ -172,6 +178,12 @@ export class Matcher implements Leaders {
       if (!lives?.length || !lives.every(({ hasEnded }) => hasEnded)) return false
     }
     return true
+  }
+
+  haveAllLogged({ member: { launch } }: Caller): boolean {
+    const hasLogged = ({ index, hasEnded, isChild, layouts }: Member): boolean =>
+      hasEnded || isChild || layouts.size > 0 || this.#callers.has(index)
+    return launch === null || (launch.ranks.size >= launch.worldSize && launch.members.every(hasLogged))
   }
 
   hasFirstRankLogged({ member: { launch, rank } }: Caller): boolean {
@@ -209,7 +221,8 @@ export class Matcher implements Leaders {
     if (placement === Placement.pinned) return (caller.anchor = { step: call.step, tick }).step
     if (placement === Placement.continued) return caller.previousStep
     if (kind === null) return isAttached(call) ? attachedStep(caller, call) : call.step
-    return stepOf({ caller, call, kind, tick, waitedMs, isComplete }, this)
+    const merged = (): Merged => this.#merged.of(caller.member, kind)
+    return stepOf({ caller, call, kind, tick, waitedMs, isComplete, merged }, this)
   }
 
   #kindOf(caller: Caller, call: ValuesCall | PayloadCall): CallKind | null {

@@ -85,7 +85,11 @@ export function countBefore(kinds: readonly CallKind[], place: number): number {
 }
 
 /** The place of the call that `index` others precede. Infinity if it is still to come; NaN if forgotten. */
-function placeOf(kinds: readonly CallKind[], index: number, { ticks }: CallLog): number {
+export function placeOf(
+  kinds: readonly CallKind[],
+  index: number,
+  { ticks }: Pick<CallLog, 'ticks'>,
+): number {
   const [only] = kinds
   const later = totalOf(kinds) - index
   if (later <= 0) return Infinity
@@ -123,7 +127,6 @@ export interface Position {
   reference: Pair | null
   /** The process makes that call more often than this one. */
   isRarer: boolean
-  hasLeaderEnded: boolean
 }
 
 /** The k-th call of a kind within a tick is the partner of the leader's k-th, unless the kind is rare. */
@@ -144,32 +147,9 @@ export function partnerOf(position: Position): Partner {
     place === Infinity && tick === 0 ? placeOf(pair.theirs, totalOf(pair.theirs) - 1, leader) : 0
   const isLater = theirReferences > calls || countBefore(reference.theirs, previous) >= calls
   const isRare = references > calls || (isLater && (isRarer || references >= earlier))
-  const isDense = tick === 0 && Math.min(references, theirReferences) <= calls
-  return isRare &&
-    !(isDense && hasForeignReferences(position, theirReferences - references, Math.min(place, to)))
+  return isRare
     ? rarePartnerOf(position, reference, { references, referencesBefore, from, to })
     : partnerAt(position, place, to, false)
-}
-
-/**
- * Whether one process has more references only because each accompanies a call that the other never makes, as
- * `epoch` in a call of its own accompanies an evaluation.
- *
- * @param surplus How many more the leader has before `place`, which is Infinity if that is still to come.
- */
-function hasForeignReferences(
-  { log, leader, hasLeaderEnded }: Position,
-  surplus: number,
-  place: number,
-): boolean {
-  const [owner, other] = surplus > 0 ? [leader, log] : [log, leader]
-  const counts = owner.kinds
-    .filter(({ names }) => other.kinds.every((one) => overlap(one.names, names) === 0))
-    .map(({ places }) => (owner === leader ? countBelow(places, place) : places.length))
-  // The last of those calls may not have arrived.
-  if (surplus > 0 && place === Infinity && !hasLeaderEnded)
-    return [0, ...counts].some((count) => surplus - count <= 2)
-  return counts.includes(Math.abs(surplus))
 }
 
 /** A rare call, as at the end of an episode, must lie between the same two references as its partner. */

@@ -34,9 +34,9 @@ interface Group {
 
 type NamesOf = (member: Member, layout: number) => readonly string[] | undefined
 
-/** Each process of a pool has a rank of its own, and a standby journal repeats its parent's calls. */
+/** A pool process or a companion has a rank of its own, and a standby journal repeats its parent's calls. */
 export const mayShareRank = (member: Member): boolean =>
-  member.rank?.isPool === false && !member.isInherited && !member.isStandby
+  member.rank?.isPool === false && !member.isInherited && !member.isStandby && !member.isCompanion
 
 const parentOf = (member: Member): string =>
   (member.isChild ? member.unpack().origin.parent : undefined) ?? member.instance

@@ -3,6 +3,7 @@
  *
  * docs/contributing/merging.md#calls-without-a-step has the rules.
  */
+import { valueAt } from '../../base/assert.ts'
 import { least } from '../../base/extremes.ts'
 import { Placement, placementOf } from '../../record/call-mark.ts'
 import { NO_ROW, type CallKind } from '../../state/calls/call-logs.ts'
@@ -15,17 +16,19 @@ import {
   MATCH_START_MS,
 } from '../limits.ts'
 import type { Caller, Question } from './core-caller.ts'
+import { isExtraByCount, isExtraByTime, isExtraInTick, isLonger } from './core-longer-calls.ts'
 import {
   countBefore,
   goesBackAt,
   lastStepOf,
   partnerOf,
+  stepAt,
   totalOf,
   variantsOf,
   type Pair,
   type Partner,
 } from './core-pairs.ts'
-import { surplusStep } from './core-surplus.ts'
+import { joinedStep, surplusStep } from './core-surplus.ts'
 
 export interface Wait {
   /** A call of this process, or its end, may end the wait early. */
@@ -42,6 +45,8 @@ export interface Leaders {
   /** The next one above the rank `after` that makes such a call. */
   next(caller: Caller, kind: CallKind, after: number): [Caller, Pair] | null
   haveAllEnded(caller: Caller): boolean
+  /** Whether every rank of its launch, also a higher one, has logged or ended. */
+  haveAllLogged(caller: Caller): boolean
   /** Whether rank 0 has stored any values, also automatic ones. */
   hasFirstRankLogged(caller: Caller): boolean
 }
@@ -53,6 +58,18 @@ export const isMostlyPinned = ({ pinned, places }: CallKind): boolean =>
   pinned > 1 && 2 * pinned > places.length
 
 export function stepOf(question: Question, leaders: Leaders): Answer {
+  const { caller, call, kind } = question
+  const answer = matchedStep(question, leaders)
+  if (answer !== NO_ROW || call.type !== 'values') return answer
+  if (question.merged() !== 'none') return joinedStep(question, leaders.next(caller, kind, -1)?.[0] ?? caller)
+  // A rank that has logged nothing yet may be about to define `merge` for all.
+  const wait =
+    caller.isAwaitingRanks && !leaders.haveAllLogged(caller) ? waitFor(question, null, MATCH_DOUBT_MS) : null
+  caller.isAwaitingRanks &&= wait !== null
+  return wait ?? NO_ROW
+}
+
+function matchedStep(question: Question, leaders: Leaders): Answer {
   const { caller, call, kind } = question
   if (isMostlyPinned(kind)) return call.step
   if (caller.member.launch === null) return waitFor(question, null, MATCH_DOUBT_MS) ?? call.step
@@ -160,15 +177,9 @@ function follow(question: Question, leader: Caller, pair: Pair): Answer | 'ended
   if (tick === 0 && (caller.hasLost || leader.hasLost)) return withoutLeader(question)
   const reference = isNumbered(call) ? null : caller.referenceWith(leader, kind)
   const isRarer = reference !== null && caller.seen(reference.mine) > caller.seen(pair.mine)
-  const partner = partnerOf({
-    log: caller.log,
-    leader: leader.log,
-    tick,
-    pair,
-    reference,
-    isRarer,
-    hasLeaderEnded: leader.member.hasEnded,
-  })
+  const partner = partnerOf({ log: caller.log, leader: leader.log, tick, pair, reference, isRarer })
+  const extra = partner.is === 'found' ? checkLonger(question, leader, pair, partner.place) : false
+  if (extra !== false) return extra === true ? follow(question, leader, pair) : extra
   const wait = pair.isPartial ? checkPartial(question, leader, pair, partner) : null
   if (wait !== null || pair.isIgnored) return wait ?? 'ignored'
   if (partner.is === 'forgotten') return withoutLeader(question)
@@ -184,6 +195,28 @@ function follow(question: Question, leader: Caller, pair: Pair): Answer | 'ended
   }
   if (partner.is === 'skipped') return skipped(question, leader, partner.place, isRarer)
   return behind(question, leader, partner.isRare, isRarer)
+}
+
+/** Whether the leader's call at `place` has just proved to be an epoch's call, and so is no partner. */
+function checkLonger(question: Question, leader: Caller, pair: Pair, place: number): boolean | Wait {
+  const { caller, call, tick, isComplete } = question
+  if (pair.theirs.length < 2 || call.type !== 'values') return false
+  const kind = pair.theirs.find((one) => stepAt([one], place) >= 0)
+  if (kind === undefined || !caller.isUndecided(leader, kind) || !isLonger(kind, pair)) return false
+  const { hasEnded } = leader.member
+  if (tick > 0) {
+    const isExtra = isExtraInTick(pair, kind, leader.log, tick)
+    if (isExtra) caller.decide(leader, kind, true)
+    const isOpen = !isExtra && !hasEnded && leader.log.tick === tick
+    return (isOpen ? waitFor(question, leader, patienceFor(leader)) : null) ?? isExtra
+  }
+  const wait = hasEnded && isComplete ? null : waitFor(question, leader, MATCH_START_MS)
+  if (wait !== null) return wait
+  const byCount = hasEnded && isComplete ? isExtraByCount(pair, kind, caller.seen(pair.mine)) : null
+  const [theirs, mine] = [leader.times.aroundFirst(kind), caller.times.latest(question.kind)]
+  const isExtra = byCount ?? isExtraByTime(theirs, mine, valueAt(call.group.times, call.index))
+  caller.decide(leader, kind, isExtra)
+  return isExtra
 }
 
 /** @param isRare The leader has made the reference before this call. */
@@ -232,6 +265,8 @@ function skipped(question: Question, leader: Caller, place: number, isRarer: boo
   const isEarly = tick === 0 && caller.log.ticks.length < MATCH_FIRST_CALLS
   const wait = isEarly ? waitForOwnCalls(question, MATCH_SHORT_MS) : null
   if (wait !== null) return wait
-  const step = isNumbered(call) ? NO_ROW : surplusStep(question, leader, place, !isRarer)
+  // Values that are combined need no free row.
+  const needsRow = !isNumbered(call) && question.merged() !== 'all'
+  const step = needsRow ? surplusStep(question, leader, place, !isRarer) : NO_ROW
   return step ?? waitFor(question, leader, patienceFor(leader)) ?? withoutLeader(question)
 }

@@ -1,6 +1,7 @@
 /** Finds a row for a call that the leader has not made, such as the reward of an episode. Pure. */
 import { NO_ROW, type CallKind, type CallLog } from '../../state/calls/call-logs.ts'
 import { countBelow, numberAt } from '../../state/calls/series.ts'
+import { isLatecomer } from '../../state/membership/elastic.ts'
 import { MATCH_CLAIMS_MAX } from '../limits.ts'
 import type { Caller, Claim, Question } from './core-caller.ts'
 import { lastStepOf, overlap, stepAt, tickAtStep } from './core-pairs.ts'
@@ -43,6 +44,16 @@ export function surplusStep(
     claims.set(row, { anchor, tick })
     return step
   }
+}
+
+/** The row of the call's update, for a metric with `merge`. It never precedes the process's own values. */
+export function joinedStep(question: Question, leader: Caller): number {
+  const { caller, call, kind } = question
+  const own = caller.log.kinds.filter((one) => overlap(one.names, kind.names) > 0)
+  // A worker that has joined an elastic job counts from 0.
+  const update = anchorOf(question, leader.log) ?? (isLatecomer(caller.member) ? leader.log.step : NO_ROW)
+  const step = Math.max(update, lastStepOf(own))
+  return step < 0 ? call.step : step
 }
 
 /** Without the names that only repeat a value of the previous call, as `epoch` does: those may replace it. */

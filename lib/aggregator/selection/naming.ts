@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { takesChoices } from '../../backend/index.ts'
 import { messageOf } from '../../base/errors.ts'
 import { unusedPath } from '../../lock/resume.ts'
+import { mergeChoices, type OptOutLists } from '../../record/destination.ts'
 import { aliasesOf, askedByInit, choicesOf, unsaid } from '../../state/session-facts.ts'
 import type { ReplayedRun } from '../start.ts'
 
@@ -11,6 +12,7 @@ export class Naming {
   /** Delivery begins once there are more `open` records than this. */
   readonly #opensBefore: number
   #opensSeen = 0
+  #optOutsSeen: OptOutLists | undefined
   #isAdopting = false
 
   constructor(run: ReplayedRun) {
@@ -38,15 +40,18 @@ export class Naming {
 
   /** Flags and variables take precedence. */
   adopt(status: { changed(): void; write(): unknown }): void {
-    const { state, session, options, lifetime } = this.#run
+    const { state, session, options, lifetime, backends } = this.#run
     const { seen, asked } = askedByInit(state)
-    if (seen === this.#opensSeen) return
+    const { optOuts } = state.runMetadata
+    if (seen === this.#opensSeen && optOuts === (this.#optOutsSeen ?? optOuts)) return
     this.#opensSeen = seen
+    this.#optOutsSeen = optOuts
     status.changed()
     const wanted = asked === null ? {} : unsaid(asked, options)
     // If this run does not get the key, another one holds it.
     const aliases = aliasesOf(state).filter((one) => one !== wanted.key)
-    const choices = choicesOf(state)
+    // What this job's variables turn off must stay off for a `sync` from another shell.
+    const choices = backends.reduce((all, one) => mergeChoices(all, one.optOuts ?? {}), choicesOf(state))
     if (asked === null && aliases.length + Object.keys(choices).length === 0) return
     this.#isAdopting = true
     Promise.all([session.addChoices(choices), session.adopt(wanted), session.addAliases(aliases)])

@@ -24,7 +24,7 @@ import type { HealthStatus } from '../../record/run-status.ts'
 import type { State } from '../../state/index.ts'
 import type { Details } from '../../state/model.ts'
 import { outcomeOf } from '../../state/outcome.ts'
-import { lastLoggedAt, loggedPacesOf } from '../../state/membership/runners.ts'
+import { lastLoggedAt, loggedPacesOf, stagesOf } from '../../state/membership/runners.ts'
 import { ObservationDecoder, type WireObservation } from '../../wire/observations.ts'
 import type { Committer } from '../commit.ts'
 import { DIAGNOSIS_INTERVAL_MS, DIAGNOSIS_PART_MAX, REQUESTS_POLL_MS, STACKS_WAIT_MS } from '../limits.ts'
@@ -49,8 +49,11 @@ const noticeOf = (off: CheckOff): Notice => ({
 })
 
 /** Takes the place of `Diagnosis` under `--no-diagnosis`. */
-export const withoutDiagnosis = (onNan: OnNan): Part => ({
-  notices: onNan === 'abort' ? [noticeOf({ check: NAN_ABORT, reason: '--no-diagnosis is set', at: 0 })] : [],
+export const withoutDiagnosis = (onNan: OnNan, onHang: DetectorInput['onHang']): Part => ({
+  notices: [
+    ...(onNan === 'abort' ? [NAN_ABORT] : []),
+    ...(onHang === 'abort' ? ['--on-hang abort'] : []),
+  ].map((check) => noticeOf({ check, reason: '--no-diagnosis is set', at: 0 })),
 })
 
 export class Diagnosis implements Part {
@@ -64,7 +67,7 @@ export class Diagnosis implements Part {
   readonly #checkIfDue = atMost(DIAGNOSIS_INTERVAL_MS, DIAGNOSIS_PART_MAX, () => this.#check(false))
   readonly #lookIfDue = atMost(REQUESTS_POLL_MS, 1, () => this.#lookForStacksRequest())
   readonly #activity = new Activity()
-  /** At the last status, a rank was behind or had a finding for it. It may have no probe. */
+  /** At the last status, a rank was behind or silent, or had a finding for it. It may have no probe. */
   #hasSlowRank = false
   /** Computed once per check, because that visits every rank. */
   #outcome: RunOutcome | null = null
@@ -87,6 +90,7 @@ export class Diagnosis implements Part {
         return { stopped, hasFailed: status === 'failed', worldSize: state.worldSize(), since }
       },
       paces: () => loggedPacesOf(state.roster),
+      stages: () => new Map([...state.roster.roles].map(([name, role]) => [name, stagesOf(role)])),
       loggedAt: () => lastLoggedAt(state.roster),
       loggedNonfinite: () => state.loggedNonfinite(),
       hasMetrics: () => state.roster.recent.some((member) => member.unpack().lastStep !== null),
@@ -141,7 +145,8 @@ export class Diagnosis implements Part {
   health(now: number): HealthStatus {
     const activity = this.#activity.update(this.#engine.processes.launches(now))
     const health = this.#options.state.health(now, activity)
-    this.#hasSlowRank = health.stragglers.length > 0 || (!this.#hasInput && this.#isRankBehind)
+    const isNamed = health.stragglers.length > 0 || health.hang !== null
+    this.#hasSlowRank = isNamed || (!this.#hasInput && this.#isRankBehind)
     return health
   }
 

@@ -1,7 +1,12 @@
 /** Looks for rows that mix batches or hide values, and passes the warnings to the job's stderr. */
 import type { Notice } from '../../journal/notices.ts'
 import { contestedFamilies, findChildOverwrites } from '../../query/child-overwrites.ts'
-import { rowWarningsOf, rowWarningText, type AnyRowWarning } from '../../record/row-warnings.ts'
+import {
+  rowWarningsOf,
+  rowWarningText,
+  unmatchedText,
+  type AnyRowWarning,
+} from '../../record/row-warnings.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import type { State } from '../../state/index.ts'
 import { firstOf, type Family, type Member, type Metric } from '../../state/model.ts'
@@ -128,6 +133,25 @@ export function rowWarningNotices(state: State, run: string): Part {
         const id = `${key}:${warning.metricCount}`
         known.set(key, { since, notice: isDue ? { id, line: rowWarningText(warning, run) } : notice })
       }
+    },
+  }
+}
+
+/** One line at the end, if calls of the present job are in no row. */
+export function unmatchedNotice(state: State, run: string): Part {
+  const [firstMember, countsBefore] = [firstMemberOf(state), state.runMetadata.unmatchedCounts]
+  let notices: Notice[] = []
+  return {
+    get notices() {
+      return notices
+    },
+    statusWritten({ endedAt, unmatchedCounts = 0 }) {
+      if (endedAt === null) return
+      const points = state.roster.list
+        .slice(firstMember)
+        .reduce((sum, one) => sum + (one.unpack().unmatched ?? 0), 0)
+      const line = unmatchedText(points, unmatchedCounts - countsBefore, run)
+      notices = line === null ? [] : [{ id: `unmatched:${firstMember}`, line }]
     },
   }
 }

@@ -5,8 +5,10 @@
  * Invariant: each fact overwrites itself, so one that is told again changes nothing; the newest holds.
  */
 import { COMET_EARLIER_RUNS_MAX, COMET_PARAMETERS_BATCH } from './limits.ts'
+import { uniqueNames } from '../../record/role-names.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import type { RunExtras } from '../../record/value-labels.ts'
+import { listOf } from '../core-json.ts'
 import { missingFiles, NO_MISSING_FILES } from '../core-missing-files.ts'
 import { graphRequest } from './core-assets.ts'
 import { nameOf, textOf } from './core-names.ts'
@@ -30,12 +32,36 @@ const KINDS = ['other', 'tag', 'param', 'node', 'git', 'system', 'graph'] as con
 const [OWNER, EARLIER] = ['rankzero run', 'rankzero earlier runs']
 const CREATOR = 'Created from'
 export const MISSING_FILES = 'rankzero missing files'
+export const LAST_VALUE = 'rankzero last value/'
 
 /** Of what the server answers when asked for others, or parameters. Null: it has none of this name. */
 export function currentOf(answer: Readonly<Record<string, unknown>> | null, wanted: string): string | null {
   const values = Array.isArray(answer?.['values']) ? answer['values'] as Record<string, unknown>[] : []
   const current = values.find(({ name }) => name === wanted)?.['valueCurrent']
   return typeof current === 'string' ? current : null
+}
+
+/** The others that the server has, as text. */
+export const othersOf = (answer: Readonly<Record<string, unknown>> | null): Map<string, unknown> =>
+  new Map(listOf(answer?.['values']).map(({ name, valueCurrent }) => [String(name), valueCurrent]))
+
+/** Those that the server has already. Each takes a call, and a resumed job has few to spare. */
+export const keptOthers = (facts: Facts, others: ReadonlyMap<string, unknown>): Facts =>
+  new Map([...facts].filter(([fact, json]) =>
+    fact.startsWith('other ') && others.get(fact.slice('other '.length)) === String(JSON.parse(json))))
+
+/**
+ * The true last values of metrics whose curves end with abandoned steps. Those of earlier jobs stay true.
+ *
+ * @param told The others that the server has.
+ */
+export function lastValuesOf(
+  { metrics }: RunStatus, tails: ReadonlyMap<string, unknown>, told: ReadonlyMap<string, unknown>,
+): Facts {
+  return new Map(uniqueNames(metrics).flatMap((metric, i) => {
+    const name = nameOf(LAST_VALUE + metric)
+    return tails.has(metric) || told.has(name) ? [[`other ${name}`, JSON.stringify(metrics[i]?.value)]] : []
+  }))
 }
 
 /** Null: nobody's, as far as known. */

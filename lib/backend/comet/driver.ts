@@ -37,7 +37,7 @@ export const driver: Driver = {
   open(place, tools, dir) {
     const off = [...(place['off'] ?? '').split(',').filter(Boolean), ...switchedOff(tools.settings)]
     const choices = (): TrackerChoices => mergeChoices(tools.choices?.() ?? {}, { cometOff: off })
-    return cometBackend(place, dir, accessOf(tools), choices)
+    return Object.assign(cometBackend(place, dir, accessOf(tools), choices), { optOuts: { cometOff: off } })
   },
   check: (place, project, tools) => checkComet(place, project, accessOf(tools)),
 }

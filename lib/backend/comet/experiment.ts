@@ -6,13 +6,16 @@ import {
 } from './limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import type { RunExtras } from '../../record/value-labels.ts'
+import { tailsText } from '../core-abandoned-tails.ts'
 import { isOpen, Steps } from '../core-steps.ts'
 import type { Outcome } from '../port.ts'
 import { isThrottled, outcomeOf } from './core-answer.ts'
 import { experimentJson, type Extent } from './core-archive.ts'
 import type { SentAsset } from './core-assets.ts'
 import { codeAsset, sourcesOf } from './core-code.ts'
-import { factsOf, failureText, tellings, type Facts } from './core-facts.ts'
+import {
+  factsOf, failureText, keptOthers, LAST_VALUE, lastValuesOf, MISSING_FILES, tellings, type Facts,
+} from './core-facts.ts'
 import { cometKey, projectOf } from './core-names.ts'
 import { beat, clearThrottled, PARAMETERS, report, type Handle, type Request } from './core-requests.ts'
 import { permittedSamples, permittedStatus } from './core-switches.ts'
@@ -28,6 +31,8 @@ export interface ExperimentOptions {
   /** Comet's switches that are off. */
   off: () => readonly string[]
   tags: readonly string[]
+  /** See core-abandoned-tails.ts. */
+  tails: (status: RunStatus) => ReadonlyMap<string, unknown>
   /** Null in a run without labels. */
   view: () => RunExtras | null
   /** Uploads a file, unless the server has it. */
@@ -44,6 +49,8 @@ export interface ExperimentOptions {
 export class Experiment {
   /** What went wrong last, of signs of life and facts; '' after it went well. */
   fault = ''
+  /** The last fault that no retry follows. */
+  private refusal = ''
   private readonly options: ExperimentOptions
   private picture: RunStatus | null = null
   private ended: string | null = null
@@ -53,6 +60,7 @@ export class Experiment {
   workspace: string | null = null
   private opening: Promise<Outcome> | null = null
   private known: Facts = new Map()
+  private sentCount = 0
   private timer: NodeJS.Timeout | null = null
   private isResting = false
   private beatMs = COMET_BEAT_MS
@@ -66,7 +74,8 @@ export class Experiment {
   private uploaded: Extent | null = null
   /** Other runs whose points it has. */
   private earlier: string[] = []
-  private hasLackedFiles = false
+  /** The others that earlier lives of the run have told. */
+  private toldOthers: ReadonlyMap<string, unknown> = new Map()
 
   /** The server shows it so, since the last 429 that anybody got. */
   private isThrottled = false
@@ -120,6 +129,7 @@ export class Experiment {
     await this.stopBeats()
     const { outcome } = await this.send(beat(handle, false, wallMs()), 'end', signal, true)
     if (outcome.is !== 'done') return outcome
+    this.fault = this.refusal
     this.last.forget()
     this.handle = null
     return outcome
@@ -144,6 +154,10 @@ export class Experiment {
     if (this.picture !== null) this.status(this.picture)
   }
 
+  get factsSent(): number {
+    return this.sentCount
+  }
+
   /** Of files, so far. */
   get sentBytes(): number {
     return this.options.http.sentBytes
@@ -161,6 +175,13 @@ export class Experiment {
       + 'run'
   }
 
+  /** '' unless curves end with abandoned steps. */
+  get tailsWarning(): string {
+    const tracker = { name: 'Comet', backend: 'comet', truths: `The others '${LAST_VALUE}*'` }
+    const { picture } = this
+    return picture?.status ? tailsText([...this.options.tails(picture).keys()], this.run, tracker) : ''
+  }
+
   private get shown(): RunStatus | null {
     return this.picture && permittedStatus(this.picture, this.options.off())
   }
@@ -173,7 +194,11 @@ export class Experiment {
   facts(): Facts {
     const { shown: picture, options: { tags } } = this
     if (picture === null) return new Map()
-    return factsOf(picture, tags, this.earlier, this.view(), this.hasLackedFiles)
+    const { toldOthers } = this
+    return new Map([
+      ...factsOf(picture, tags, this.earlier, this.view(), toldOthers.has(MISSING_FILES)),
+      ...picture.status === null ? [] : lastValuesOf(picture, this.options.tails(picture), toldOthers),
+    ])
   }
 
   view(): RunExtras | null {
@@ -223,9 +248,9 @@ export class Experiment {
     this.workspace = met.workspace
     this.uploaded = met.uploaded
     this.earlier = met.earlier
-    this.hasLackedFiles = met.hasLackedFiles === true
+    this.toldOthers = met.others ?? new Map()
     this.isThrottled ||= met.isThrottled
-    this.known = new Map()
+    this.known = keptOthers(this.facts(), this.toldOthers)
     this.isResting = false
     await this.beat()
     if (!this.isResting) this.timer = setInterval(() => void this.tick(), COMET_TICK_MS)
@@ -278,13 +303,16 @@ export class Experiment {
       if ('message' in outcome) this.fault = outcome.message
       if (isOpen(outcome)) return outcome
       // Refused for good: it is not told again, and the fault says why.
+      if ('message' in outcome) this.refusal = outcome.message
       for (const [fact, value] of facts) this.known.set(fact, value)
+      this.sentCount += facts.length
     }
     for (const [path, source] of sourcesOf(this.view())) {
       if (this.known.get(`code ${path}`) === source) continue
       const outcome = await this.options.upload(codeAsset(path, source), signal, source)
       if ('message' in outcome) this.fault = outcome.message
       if (isOpen(outcome)) return outcome
+      if ('message' in outcome) this.refusal = outcome.message
       this.known.set(`code ${path}`, source)
     }
     return { is: 'done' }

@@ -31,6 +31,7 @@ import type {
 import { withReceipt } from '../receipt.ts'
 import { VersionWriter } from '../version-writer.ts'
 import { Members, writeArchive } from './archive.ts'
+import { abandonedTails } from '../core-abandoned-tails.ts'
 import { countsWriter, pageOf, Uploads } from './assets.ts'
 import { Batches } from './batches.ts'
 import { check } from './check.ts'
@@ -100,11 +101,14 @@ export function cometBackend(
     use() {
       const { budget, experiment, http } = parts()
       const { fault } = experiment
-      const warnings = [experiment.warning, codeWarning(view()), assets.warning, http.client.warning]
+      const warnings = [
+        experiment.warning, experiment.tailsWarning, codeWarning(view()), assets.warning, http.client.warning,
+      ]
       const warning = warnings.filter((text) => text !== '').join('; ')
       return { budget: budget.use('calls', monotonicMs()), fault, warning, calls: http.client.calls.view() }
     },
     preflight: () => preflight(parts().http, key, owner),
+    factsSent: () => lazy?.experiment.factsSent ?? 0,
     hurry: (isPatient) => parts().budget.hurry(isPatient),
     rows: { ...rowWriter(() => parts().experiment, batches, place, rates), pace },
     texts: textWriter(() => parts().experiment, batches, rates),
@@ -146,7 +150,7 @@ function make(
   const tags = (place['tags'] ?? '').split(',').filter((tag) => tag !== '')
   const code = new Uploads(() => experiment, dirname(dir))
   const experiment: Experiment = new Experiment({
-    http, apiKey: key, tags, ...chosen,
+    http, apiKey: key, tags, ...chosen, tails: (status) => abandonedTails(status, place),
     upload: (asset, signal, text) => code.send(asset, signal, text),
   })
   return { budget, http, experiment }

@@ -7,7 +7,7 @@ import { isOpen, Steps } from '../core-steps.ts'
 import type { Outcome } from '../port.ts'
 import { codeOf, EXISTS, NO_SUCH_API_KEY } from './core-answer.ts'
 import { extentOf, type Extent } from './core-archive.ts'
-import { currentOf, earlierOf, MISSING_FILES, ownerOf } from './core-facts.ts'
+import { earlierOf, othersOf, ownerOf } from './core-facts.ts'
 import { projectOf, workspaceIn } from './core-names.ts'
 import { addRun, getRun, readOf, type Handle, type Request } from './core-requests.ts'
 import type { Got } from './http.ts'
@@ -25,8 +25,8 @@ export interface Met {
   earlier: string[]
   /** The server had asked an earlier life of the run to wait. */
   isThrottled: boolean
-  /** An earlier life of the run has ended without some of its files. */
-  hasLackedFiles?: boolean
+  /** The others that the experiment has. */
+  others?: ReadonlyMap<string, unknown>
 }
 
 type Send = (request: Request, what: string) => Promise<Tried>
@@ -76,7 +76,7 @@ export class Meeting {
     return metOf(key, found, {
       uploaded: extentOf(bodyOf(parameters), run), earlier: earlierOf(bodyOf(others), run),
       isThrottled: bodyOf(metadata)?.['throttle'] === true,
-      hasLackedFiles: currentOf(bodyOf(others), MISSING_FILES) !== null,
+      others: othersOf(bodyOf(others)),
     })
   }
 }

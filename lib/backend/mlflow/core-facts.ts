@@ -5,6 +5,7 @@
  * and the newest of a tag; so a parameter that changes is told as a tag, too.
  */
 import { MLFLOW_PARAM_CHARS_MAX, MLFLOW_TAG_CHARS_MAX } from './limits.ts'
+import { SNAPSHOT_METRICS_MIN } from '../../record/limits.ts'
 import type { RunStatus } from '../../record/run-status.ts'
 import { missingFiles, NO_MISSING_FILES } from '../core-missing-files.ts'
 import { keyed, type Named } from './core-keys.ts'
@@ -56,10 +57,12 @@ export function summaryMetricsOf(
   const { status, summary = [], metrics, metricCount, endedAt, updatedAt } = picture
   if (status === null || summary.length === 0) return []
   const curves = new Set(metrics.map(({ metric }) => nameOf(metric, colons)))
+  // A metric without rows is not listed either, but a small run lists all others.
+  const isCut = metricCount > Math.max(metrics.length, SNAPSHOT_METRICS_MIN)
   const items = summary.flatMap(({ key, value }): Named[] => {
     if (!Number.isFinite(value)) return []
     const keys = [key, key.replace(DERIVED, '')].map((one) => nameOf(one, colons))
-    let name = metricCount > metrics.length || keys.some((one) => curves.has(one)) ? `summary/${key}` : key
+    let name = isCut || keys.some((one) => curves.has(one)) ? `summary/${key}` : key
     while (curves.has(nameOf(name, colons))) name += '_'
     return [{ name, identity: key, value: String(value) }]
   })
@@ -88,6 +91,8 @@ function tagsOf(picture: RunStatus, labels: readonly string[]): Map<string, stri
   for (const label of [...labels, ...picture.tags ?? []]) tag(label, 'true')
   const others = [...picture.summary ?? [], ...picture.others ?? []]
   for (const { key, value } of others) tag(key, value)
+  // After the script's own tags, which may name another.
+  tag('mlflow.user', picture.user)
   for (const { key, divergence } of [...others, ...picture.params]) {
     const byRank = divergence?.map((one) => `${one.ranks}: ${JSON.stringify(one.value)}`).join('; ')
     tag(`${key} by rank`, byRank)

@@ -1,6 +1,7 @@
 /** MLflow shows a metric's value at its highest step, which a rewind may have abandoned. Pure. */
 import { uniqueNames } from '../../record/role-names.ts'
 import type { RunStatus } from '../../record/run-status.ts'
+import { tailsText } from '../core-abandoned-tails.ts'
 import { nameOf } from './core-names.ts'
 import type { Fact } from './core-requests.ts'
 
@@ -38,12 +39,5 @@ export function staleMetricsOf(
 }
 
 /** '' if there are no keys. */
-export function staleText([first, ...more]: readonly string[], run: string): string {
-  if (first === undefined) return ''
-  const names = more.length > 0 ? `${first} and ${more.length} more` : first
-  return (
-    `MLflow cannot delete steps, so it shows an abandoned value as the latest of ${names}. ` +
-    `The tags ${PREFIX}* have the true values. ` +
-    `For a copy without those steps, run: rankzero sync ${run} --backend mlflow --fresh`
-  )
-}
+export const staleText = (keys: readonly string[], run: string): string =>
+  tailsText(keys, run, { name: 'MLflow', backend: 'mlflow', truths: `The tags ${PREFIX}*` })

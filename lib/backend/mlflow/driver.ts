@@ -4,7 +4,7 @@ import { homeDirectory } from '../../base/home.ts'
 import type { BackendSettings } from '../../config/settings.ts'
 import type { TlsFiles } from '../../http/tls.ts'
 import type { Driver, Tools } from '../driver.ts'
-import type { BackendPlace } from '../port.ts'
+import type { BackendPlace, Writer } from '../port.ts'
 import { checkMlflow } from './check.ts'
 import { choiceOf, type Choice } from './core-experiment.ts'
 import { mlflowBackend, mlflowServerOf } from './index.ts'
@@ -54,20 +54,31 @@ function withHost(place: BackendPlace, { databricksHost }: BackendSettings): Bac
   return { ...place, server: mlflowServerOf({ mlflowUrl: null, databricksHost }) }
 }
 
+const SYSTEM_METRICS = 'MLFLOW_ENABLE_SYSTEM_METRICS_LOGGING'
+
+/** Not in `encode`: a batch must keep its bytes, although a later job may turn more off. */
+const withheldIf = <Item>(isOff: () => boolean, writer: Writer<Item>): Writer<Item> =>
+  ({ ...writer, write: async (...args) => isOff() ? { is: 'done' } : writer.write(...args) })
+
 export const driver: Driver = {
-  // `names`: the version of the naming rules, which a run keeps when it is resumed. Without `passes`, a
-  // pending batch of an earlier release keeps its bytes.
+  // `names`: the version of the naming rules, which a run keeps when it is resumed. Without `passes` and
+  // `corrects`, a pending batch of an earlier release keeps its bytes.
   place: ({ settings }) => ({
     ...serverOf(settings), tags: settings.tags.join(','), rankSeries: settings.rankSeries,
-    names: '2', passes: 'all', ...chosenBy(settings),
+    names: '2', passes: 'all', corrects: 'statistics', ...chosenBy(settings),
   }),
   address: ['server', 'service'],
   // DATABRICKS_HOST in the shell of `sync` must not draw away the run of a profile or of another service.
   keepsAddress: ({ server = '' }, { mlflowUrl }) =>
     /^(databricks|arn|azureml):/.test(server) && (!mlflowUrl || mlflowUrl === 'databricks'),
-  open: (place, tools, dir) => mlflowBackend(
-    withHost(place, tools.settings), dir, mlflowAccessOf(tools, place),
-    { server: mlflowServerOf(tools.settings), ...chosenBy(tools.settings) }),
+  open(place, tools, dir) {
+    const mlflowOff = /^(false|0)$/i.test(process.env[SYSTEM_METRICS] ?? '') ? ['system_metrics'] : []
+    const isOff = (): boolean => mlflowOff.length > 0 || tools.choices?.().mlflowOff !== undefined
+    const { systems, ...backend } = mlflowBackend(
+      withHost(place, tools.settings), dir, mlflowAccessOf(tools, place),
+      { server: mlflowServerOf(tools.settings), ...chosenBy(tools.settings) })
+    return { ...backend, systems: systems && withheldIf(isOff, systems), optOuts: { mlflowOff } }
+  },
   check: (place, project, tools) =>
     checkMlflow(place['server'] ?? '', project, mlflowAccessOf(tools, place), choiceOf(place)),
 }

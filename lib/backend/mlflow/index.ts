@@ -16,7 +16,8 @@ import type {
 } from '../port.ts'
 import { withReceipt } from '../receipt.ts'
 import { VersionWriter } from '../version-writer.ts'
-import { Job } from './client/job.ts'
+import { Job } from '../python-client/job.ts'
+import { correctionsOf, optional, withKnownOnly } from './core-corrections.ts'
 import { choiceOf } from './core-experiment.ts'
 import { MetricKeys } from './core-keys.ts'
 import { nameOf } from './core-names.ts'
@@ -42,7 +43,6 @@ export function mlflowBackend(
   const destination = new Destination(dir, place, choiceOf(now))
   const { workspace } = destination.choice
   const access = { ...login, workspace }
-  const choice = (place['rankSeries'] ?? 'none') as RankSeries
   const labels = (place['tags'] ?? '').split(',').filter((tag) => tag !== '')
   const job = new Job()
   const client = transportOf(server, access, job)
@@ -51,7 +51,6 @@ export function mlflowBackend(
   const files = new MlflowFiles(run, dirname(dir), stores)
   const assets = new AssetWriter(files, dirname(dir))
   const domain = `mlflow ${server}${workspace === '' ? '' : ` ${workspace}`}`
-  const keys = new MetricKeys(run.colons)
   let odd = ''
   const metricsOf = (points: readonly Point[], step: number, timestamp: number): object[] => {
     const taken = run.dialect.takesAll ? points : points.filter(([, value]) => typeof value === 'number')
@@ -60,13 +59,7 @@ export function mlflowBackend(
     // `timestamp`: ms since the epoch; a part of what makes a metric one, so always the same.
     return taken.map(([key, value]) => ({ key, value, timestamp, step }))
   }
-  const rows = metricWriter<StreamRow>(run, place['passes'] !== undefined, (streamed) => {
-    const placed = onIntegerSteps(streamed)
-    const { row, at } = placed
-    const points = pointsOf(placed, choice).map(([name, value]): Point => [keys.keyOf(name, placed), value])
-    if (points[0] !== undefined) run.reach(points[0][0], row.step)
-    return encoded(metricsOf(points, row.step, at), row.value !== null)
-  })
+  const rows = metricWriter(run, place['passes'] !== undefined, rowEncoder(run, place, metricsOf))
   return {
     name: 'mlflow',
     domain,
@@ -102,6 +95,24 @@ export function mlflowBackend(
       client.close()
       stores.close()
     },
+  }
+}
+
+function rowEncoder(
+  run: MlflowRun, place: BackendPlace,
+  metricsOf: (points: readonly Point[], step: number, timestamp: number) => object[],
+): (row: StreamRow) => Encoded {
+  const choice = (place['rankSeries'] ?? 'none') as RankSeries
+  const keys = new MetricKeys(run.colons)
+  return (streamed) => {
+    const placed = onIntegerSteps(streamed)
+    const { row: { step, value }, at } = placed
+    const keyed = (all: Point[]): Point[] => all.map(([name, one]) => [keys.keyOf(name, placed), one])
+    const named = pointsOf(placed, choice)
+    const points = keyed(named)
+    for (const [key] of points) run.reach(key, step)
+    const corrections = 'corrects' in place ? metricsOf(keyed(correctionsOf(placed, named)), step, at) : []
+    return encoded([...metricsOf(points, step, at), ...corrections.map(optional)], value !== null)
   }
 }
 
@@ -148,7 +159,8 @@ function metricWriter<Item>(run: MlflowRun, passes: boolean, encode: (item: Item
       const { id } = run
       if (id === null) return { is: 'later', message: 'the MLflow backend is not open' }
       if (bytes.length === 0) return { is: 'done' }
-      const request = { ...logMetrics(id, Buffer.from(bytes).toString()), patienceMs }
+      const metrics = withKnownOnly(Buffer.from(bytes).toString(), (key) => run.hasSeries(key))
+      const request = { ...logMetrics(id, metrics), patienceMs }
       const { outcome } = await run.send(request, 'log-batch', signal)
       if (outcome.is !== 'later') patienceMs = outcome.is === 'unsure' ? MLFLOW_REPEAT_PATIENCE_MS : 0
       return outcome
@@ -169,7 +181,8 @@ function storesOf(run: MlflowRun, access: MlflowAccess, job: Job, dir: string): 
     anonymous: (origin) => access.connect({ server: origin }),
     loggedIn: (other) => clientOf(other, accessTo(other, server, access)),
     clientFor(root) {
-      const bridge = bridgeOf(server, access, { subject: `uploading files to ${shownRoot(root)}`, root, job })
+      const subject = `uploading files to ${shownRoot(root)}`
+      const bridge = bridgeOf(server, access, { subject, load: { root }, job })
       return new ClientStore(run, bridge, access.connect, dir)
     },
   })

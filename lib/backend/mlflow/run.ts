@@ -119,6 +119,10 @@ export class MlflowRun {
     this.highest.set(key, Math.max(step, this.highest.get(key) ?? step))
   }
 
+  hasSeries(key: string): boolean {
+    return this.highest.has(key)
+  }
+
   async open(): Promise<Outcome> {
     if (this.place !== null) return { is: 'done' }
     this.opening ??= this.meet().finally(() => {
@@ -129,9 +133,9 @@ export class MlflowRun {
 
   /** Says all that is left to say, then how it ended. Not open any more. */
   async end(status: string, signal: AbortSignal): Promise<Outcome> {
+    // What is being told is from before, and a newer picture may arrive meanwhile, still without a status.
+    while (this.telling !== null) await this.telling
     if (this.picture !== null) this.picture = { ...this.picture, status: this.picture.status ?? status }
-    // What is being told is from before.
-    await this.telling
     const told = await this.tell(signal)
     if (isOpen(told) || this.place === null) return told
     const end = { status: statusOf(status), end_time: this.picture?.endedAt ?? wallMs() }

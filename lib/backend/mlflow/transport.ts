@@ -1,9 +1,9 @@
 /** Chooses how REST calls and files reach MLflow. All other code of this backend goes through here. */
 import { rereadKey, type Key } from '../../config/keys.ts'
 import type { HttpClient } from '../../http/index.ts'
-import { Bridge, type BridgeOptions } from './client/bridge.ts'
+import { Bridge, type BridgeOptions, type ClientKind } from '../python-client/bridge.ts'
 import { environmentOf } from './client/core-environment.ts'
-import { Job } from './client/job.ts'
+import { Job } from '../python-client/job.ts'
 import { ClientTransport } from './client/transport.ts'
 import { dialectOf, type Dialect } from './core-dialect.ts'
 import { clientOf, type MlflowAccess } from './login.ts'
@@ -16,6 +16,13 @@ export type Transport = Pick<HttpClient, 'server' | 'call' | 'close' | 'calls' |
 
 /** A key that cannot be read counts too: its error is the one to show. */
 const isGiven = (key: Key): boolean => 'why' in key || key.value !== ''
+
+const CLIENT: ClientKind = {
+  tracker: 'MLflow',
+  script: 'mlflow_bridge.py',
+  package: 'mlflow-skinny',
+  pythonVariable: 'RANKZERO_MLFLOW_PYTHON',
+}
 
 const isDatabricks = (server: string, { client }: MlflowAccess): boolean =>
   client?.isDatabricks === true || dialectOf(server).isDatabricks
@@ -51,7 +58,7 @@ export function transportOf(server: string, access: MlflowAccess, job = new Job(
 export function bridgeOf(
   server: string,
   access: MlflowAccess,
-  options: Pick<BridgeOptions, 'subject' | 'root' | 'job'>,
+  options: Pick<BridgeOptions, 'subject' | 'load' | 'job'>,
 ): Bridge {
   const env = async (): Promise<NodeJS.ProcessEnv> => {
     const keys = await Promise.all([access.token, access.password, access.databricks].map(rereadKey))
@@ -76,5 +83,5 @@ export function bridgeOf(
       },
     })
   }
-  return new Bridge({ ...options, env, python: access.client?.python ?? null })
+  return new Bridge({ ...options, kind: CLIENT, env, python: access.client?.python ?? null })
 }

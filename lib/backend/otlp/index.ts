@@ -84,7 +84,8 @@ export function otlpBackend(place: BackendPlace, settings: BackendSettings, acce
       ].filter((text) => text !== '').join('; '),
     }),
     rows: writer(
-      metrics, { ...ofPoints, ranks: choice !== 'none' }, (row) => itemsOfRow(row, choice), pointsOf),
+      metrics, { ...ofPoints, ranks: choice !== 'none', addedAt: Number(place['addedAt'] ?? 0) },
+      (row) => itemsOfRow(row, choice), pointsOf),
     systems: writer(metrics, ofPoints, itemsOfNode, pointsOf),
     counts: histogramWriter((retime) =>
       writer(metrics, ofPoints, itemsOfCounts, (items, from) => pointsOf(retime(items), from))),

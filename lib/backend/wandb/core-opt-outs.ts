@@ -18,6 +18,9 @@ const SWITCHES = {
   x_disable_machine_info: TRUE,
   x_save_requirements: /^(0|false|f|no|n|off)$/i,
   console: /^off$/,
+  // They name wandb's own system metrics, so any selection withholds all of ours.
+  x_stats_keep: /^(?!\*?$)/,
+  x_stats_drop: /./,
 }
 
 /** @param settingOf The text of a wandb setting; '' if it is not set. */
@@ -78,7 +81,8 @@ export class OptOuts {
 
   /** Null if it is withheld. */
   sample(sample: StreamSystem): StreamSystem | null {
-    if (this.#has('x_disable_stats') || this.#has('x_disable_machine_info')) return null
+    const switches = ['x_disable_stats', 'x_disable_machine_info', 'x_stats_keep', 'x_stats_drop'] as const
+    if (switches.some((name) => this.#has(name))) return null
     const [alias] = this.#valuesOf('host')
     // The digest keeps the series of two nodes apart.
     return alias === undefined ? sample : { ...sample, host: `${alias}-${sha256(sample.host).slice(0, 6)}` }

@@ -39,8 +39,8 @@ export function summaryOf(
   for (const [name, value] of newest) if (!isAbandoned(name, value)) summary.set(name, value.json)
   for (const [name, { value }] of rows) if (value !== null) summary.set(name, `${value}`)
   for (const [name, json] of saidValuesOf(status)) summary.set(name, json)
-  // The drop-in stores each rank's own minimum under the same key, which is the run's only if they agree.
-  const said = new Set(status.summary?.filter((one) => !one.divergence).map(({ key }) => key))
+  // Runs of 0.1.0 have each rank's own minimum under the same key, which is the run's only if they agree.
+  const said = new Set(status.summary?.filter((one) => one.reduce || !one.divergence).map(({ key }) => key))
   for (const [name, { best, goal }] of rows) {
     const key = `${name}.${goal}`
     if (best !== undefined && !said.has(key) && !rows.has(key)) summary.set(key, `${best.value}`)

@@ -49,7 +49,7 @@ export const driver: Driver = {
     const current = { ...place, get entity() { return owner() } }
     const off = [...JSON.parse(place['off'] ?? '[]') as string[], ...ownOptOuts()]
     const optOuts = new OptOuts(() => [...tools.choices?.().wandbOff ?? [], ...off])
-    return { ...wandbBackend(current, dir, wandbAccessOf(tools), optOuts), owner }
+    return { ...wandbBackend(current, dir, wandbAccessOf(tools), optOuts), owner, optOuts: { wandbOff: off } }
   },
   check: (place, project, tools) => checkWandb(place, project, wandbAccessOf(tools)),
   preflight: async (_place, _project, tools) =>

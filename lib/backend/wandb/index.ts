@@ -17,8 +17,10 @@ import { edgesOf } from '../../record/histogram.ts'
 import { AssetWriter } from '../asset-writer.ts'
 import { pointsOf, withdrawnOf, type RankSeries } from '../core-series.ts'
 import type {
-  Backend, BackendPlace, Capabilities, Encoded, StreamCounts, StreamSystem, StreamText, Writer,
+  Backend, BackendPlace, Capabilities, Encoded, StreamCounts, StreamRow, StreamSystem, StreamText, Writer,
 } from '../port.ts'
+import { VersionWriter } from '../version-writer.ts'
+import { WandbArtifacts } from './artifacts.ts'
 import { packRecords, packSteps, partOf, stepPartOf } from './core-batches.ts'
 import { OptOuts } from './core-opt-outs.ts'
 import { item, outputRecord, rowItem, statsRecord, WITHDRAWN } from './core-records.ts'
@@ -58,50 +60,63 @@ const CAN: Capabilities = {
 export function wandbBackend(
   place: BackendPlace, runDir: string, access: WandbAccess, optOuts = new OptOuts(() => []),
 ): Backend {
-  const choice = (place['rankSeries'] ?? 'none') as RankSeries
   const startedAt = Number(place['at'])
   const run = new WandbRun(place, access)
-  // By the place, not the present mode: a batch must have the same bytes after any restart.
-  const hasPoints = 'upload' in place
   const isLive = place['upload'] === 'live'
   const can = isLive ? { ...CAN, ageMs: WANDB_SEND_MS } : CAN
   const steps = (parts: readonly Uint8Array[]): Uint8Array => packSteps(parts, startedAt)
   const assets = new AssetWriter(new WandbFiles(run, place, dirname(runDir), optOuts), dirname(runDir))
+  const artifacts = new WandbArtifacts(run, access, place['dir'] ?? '', dirname(runDir))
   return {
     name: 'wandb',
     announce() {},
     status(picture) {
       run.status(optOuts.status(picture), picture.provenance)
+      artifacts.job.update(picture)
       return true
     },
     use: () => ({
       fault: run.fault, warning: joined(assets.warning, run.warning, run.client?.warning),
-      calls: run.client?.calls ?? null, link: run.link, problem: run.problem,
+      calls: run.calls, link: run.link, problem: run.problem,
       notice: joined(run.notice, run.client?.notice),
     }),
     takeStopRequest: () => run.client?.takeStopRequest() ?? false,
-    rows: {
-      ...writerOf(run, can, 'rows', steps, (row) => {
-        const points = pointsOf(row, choice)
-        return stepPartOf(row.n, row.row.step, row.at, [
-          ...points.map(([name, value], at) => !hasPoints ? item(name, `${value}`)
-            : rowItem(name, `${value}`, at === 0 ? row.of.length : 0, row.amends)),
-          ...withdrawnOf(row, points).map((name) => item(name, WITHDRAWN)),
-        ])
-      }),
-      can: { ...can, eager: true, ranks: choice !== 'none' },
-      receipt: () => run.receipt('points'),
-      end: (status) => run.end(status),
-    },
+    rows: rowWriter(run, place, can, steps),
     texts: writerOf(run, can, 'texts', packRecords, partUnless((one) => optOuts.text(one), outputRecord)),
     systems: writerOf(run, can, 'systems', packRecords,
       partUnless((one) => optOuts.sample(one), statsRecord)),
     counts: writerOf(run, can, 'counts', steps, histogramPart),
     assets,
+    versions: new VersionWriter(artifacts, dirname(runDir)),
+    isStarting: () => artifacts.isStarting,
     ...isLive && { passed: (frontier) => run.passed(frontier) },
     leave: (status) => run.leave(status),
-    close: () => run.close(),
+    close() {
+      run.close()
+      artifacts.close()
+    },
     background: () => run.client?.background,
+  }
+}
+
+function rowWriter(
+  run: WandbRun, place: BackendPlace, can: Capabilities, pack: Writer<StreamRow>['pack'],
+): Writer<StreamRow> {
+  const choice = (place['rankSeries'] ?? 'none') as RankSeries
+  // By the place, not the present mode: a batch must have the same bytes after any restart.
+  const hasPoints = 'upload' in place
+  return {
+    ...writerOf<StreamRow>(run, can, 'rows', pack, (row) => {
+      const points = pointsOf(row, choice)
+      return stepPartOf(row.n, row.row.step, row.at, [
+        ...points.map(([name, value], at) => !hasPoints ? item(name, `${value}`)
+          : rowItem(name, `${value}`, at === 0 ? row.of.length : 0, row.amends)),
+        ...withdrawnOf(row, points).map((name) => item(name, WITHDRAWN)),
+      ])
+    }),
+    can: { ...can, eager: true, ranks: choice !== 'none', addedAt: Number(place['addedAt'] ?? 0) },
+    receipt: () => run.receipt('points'),
+    end: (status) => run.end(status),
   }
 }
 

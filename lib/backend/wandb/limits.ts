@@ -55,3 +55,7 @@ export const WANDB_STREAM_PATIENCE_MS = [20_000, 60_000, 165_000] as const
 export const WANDB_NOT_FOUND_MAX = 5
 /** Shorter values of extra headers (characters) are no secrets, and hiding them would garble messages. */
 export const WANDB_HEADER_SECRET_CHARS_MIN = 4
+/** After the last byte of an artifact, W&B has this long (ms) to commit it before that counts as a stall. */
+export const WANDB_RESPONSE_MS = 20_000
+/** The slowest rate at which wandb is expected to compute the digests of an artifact: 50 MB/s. */
+export const WANDB_HASH_BYTES_PER_MS = 50_000

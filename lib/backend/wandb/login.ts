@@ -84,6 +84,17 @@ export function loginOf({ key, server }: WandbAccess, env: NodeJS.ProcessEnv): L
     : { what: `no login for ${server ?? SERVER}`, remedy: 'set WANDB_API_KEY or run wandb login' }
 }
 
+/** In which the wandb package logs in as this backend does, from any working directory. */
+export function clientEnvironment({ server }: WandbAccess, key: string): NodeJS.ProcessEnv {
+  // An empty variable counts as unset here, but fails wandb's validation.
+  const kept = Object.entries(process.env).filter(([name, value]) => value || !name.startsWith('WANDB_'))
+  const env = Object.fromEntries(kept)
+  for (const name of [TOKEN_FILE, 'NETRC', 'WANDB_CONFIG_DIR', 'WANDB_CREDENTIALS_FILE']) {
+    env[name] &&= pathIn(process.env, env[name])
+  }
+  return { ...env, ...key !== '' && { WANDB_API_KEY: key }, ...server && { WANDB_BASE_URL: server } }
+}
+
 export const rootOf = ({ server }: WandbAccess): string => (server ?? SERVER).replace(/\/+$/, '')
 
 /** With an empty `key`, it sends no login. */

@@ -2,9 +2,10 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { monotonicMs } from '../../base/clock.ts'
-import { WANDB_LOOK_MS, WANDB_PROVENANCE_MS, WANDB_TELL_MS } from './limits.ts'
+import { WANDB_LOOK_MS, WANDB_PROVENANCE_MS, WANDB_SEND_MS, WANDB_TELL_MS } from './limits.ts'
 import type { Provenance } from '../../record/provenance.ts'
-import type { RunStatus } from '../../record/run-status.ts'
+import type { CallsStatus, RunStatus } from '../../record/run-status.ts'
+import { abandonedTails, tailsText } from '../core-abandoned-tails.ts'
 import type { BackendPlace, Cursor, Frontier, Outcome, Receipt } from '../port.ts'
 import { unpacked } from './core-batches.ts'
 import { LOG_HEAD } from './core-log.ts'
@@ -24,7 +25,7 @@ import { Follower } from './live/follower.ts'
 import {
   firstPosition, hasLines, positionAfterUpload, positionPath, readPosition, type Position,
 } from './live/position.ts'
-import { CallError, WandbServer } from './live/server.ts'
+import { CallError, WandbServer, type RunPath } from './live/server.ts'
 import { NO_PROGRAM, programOf, whyOffline, type WandbAccess } from './login.ts'
 import { uploadOutcome } from './refusal.ts'
 import { rewriteHistory } from './rewrite.ts'
@@ -71,6 +72,10 @@ export class WandbRun {
   /** After the end: what is left to `rankzero sync`, and what to `wandb sync` by hand; ''. */
   private unfinished = ''
   private notUploaded = ''
+  /** What the last call of `end` has returned. */
+  private ending: Outcome | null = null
+  /** Those that `wandb sync` was preceded by. */
+  private lookups: CallsStatus | null = null
 
   constructor(place: BackendPlace, access: WandbAccess) {
     this.place = place
@@ -103,11 +108,25 @@ export class WandbRun {
     return (this.follower ?? this.upload).fault || this.unfinished
   }
 
+  get calls(): CallsStatus | null {
+    return this.follower?.calls ?? this.lookups
+  }
+
   get warning(): string {
     // A wandb script gets no more of them from `wandb sync`.
     const isThinned = (this.follower?.history?.downsampled.points ?? 0) > 0 && !this.picture?.dropIn
     const thinned = isThinned ? ONE_PER_STEP : ''
-    return [this.switchWarning, thinned, this.unfinished, this.notUploaded].filter(Boolean).join('; ')
+    const texts = [this.switchWarning, thinned, this.unfinished, this.notUploaded, this.tailsWarning]
+    return texts.filter(Boolean).join('; ')
+  }
+
+  /** A sorted file has no abandoned rows, and `resume_from` deletes them on the server. */
+  private get tailsWarning(): string {
+    const { picture, follower } = this
+    if (picture === null || follower === null || this.ending === null) return ''
+    if (picture.dropIn?.resumeFrom !== undefined) return ''
+    const tracker = { name: 'W&B', backend: 'wandb', truths: "The run's summary and the table of runs" }
+    return tailsText([...abandonedTails(picture, this.place).keys()], picture.run, tracker)
   }
 
   get notice(): string {
@@ -206,12 +225,30 @@ export class WandbRun {
     const { delivery, follower } = this
     const outcome = await (follower?.end(status) ?? this.endByUpload(picture, status))
     // The other way of delivery has taken over.
-    return this.delivery === delivery ? outcome : this.end(status)
+    if (this.delivery !== delivery) return this.end(status)
+    this.ending = outcome
+    return outcome
+  }
+
+  /** Where the run is on the server, or why it is not there yet. */
+  async path(): Promise<RunPath | Outcome> {
+    const { picture, follower, upload, ending } = this
+    if (picture === null) return { is: 'wait', afterMs: WANDB_LOOK_MS }
+    if (follower !== null) return follower.path()
+    const stuck = (why: string): Outcome =>
+      ({ is: 'later', stuck: true, message: `artifacts wait ${why} ${upload.command}, then rankzero sync` })
+    if (this.offline !== '') return stuck(`because ${this.offline}: go online, run`)
+    if (upload.isAtWork()) return { is: 'wait', afterMs: WANDB_LOOK_MS }
+    if (upload.hasReachedRun) return runPathOf(picture, this.place)
+    if (ending?.is === 'later') return ending
+    if (ending === null && this.file.hasEnded) return stuck('for their run: run')
+    return { is: 'wait', afterMs: picture.status === null ? WANDB_SEND_MS : WANDB_LOOK_MS }
   }
 
   /** Something is missing; what is there can be brought by hand. */
   async leave(status: string): Promise<void> {
     const { picture, follower } = this
+    if (this.ending?.is === 'done') return
     if (this.offline === '' || follower !== null) {
       this.unfinished = this.upload.fault || 'the upload is not complete: run rankzero sync'
     }
@@ -286,6 +323,7 @@ export class WandbRun {
       const why = 'the rest of the run stays pending, because wandb sync could repeat the steps that W&B has'
       return { is: 'later', message: `${why}: ${message}`, ...isLasting && { stuck: true } }
     } finally {
+      this.lookups = server.calls
       server.close()
     }
   }

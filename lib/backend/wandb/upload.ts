@@ -15,8 +15,9 @@ import { callText } from '../core-outcome.ts'
 import type { BackendPlace, Outcome } from '../port.ts'
 import { headerSecretsOf } from './core-headers.ts'
 import { scriptOf } from './core-program.ts'
-import { loginOf, NO_PROGRAM, programOf, reach, SERVER, TOKEN_FILE, type WandbAccess } from './login.ts'
-import { pathIn } from './stored.ts'
+import {
+  clientEnvironment, loginOf, NO_PROGRAM, programOf, reach, SERVER, type WandbAccess,
+} from './login.ts'
 
 const RUN_PAGE = /https?:\/\/\S+\/runs\/\S+/
 /** `wandb sync` sets its mark also if it has given up. Refused files show only in its debug log. */
@@ -110,19 +111,12 @@ export class Upload {
   }
 
   private start(program: string, key: string, script: string): void {
-    const { server } = this.access
-    const login: NodeJS.ProcessEnv = {
-      ...key !== '' && { WANDB_API_KEY: key }, ...server && { WANDB_BASE_URL: server },
-      ...script !== '' && { WANDB_PROGRAM: script }, WANDB_DIR: dirname(this.debugDir),
-    }
-    // It works in another directory than the job.
-    for (const name of [TOKEN_FILE, 'NETRC', 'WANDB_CONFIG_DIR', 'WANDB_CREDENTIALS_FILE']) {
-      if (process.env[name]) login[name] = pathIn(process.env, process.env[name])
-    }
-    // An empty variable counts as unset here, but fails wandb's validation.
-    const kept = Object.entries(process.env).filter(([name, value]) => value || !name.startsWith('WANDB_'))
+    const env = {
+      ...clientEnvironment(this.access, key), ...script !== '' && { WANDB_PROGRAM: script },
+      WANDB_DIR: dirname(this.debugDir),
       // The file has the whole run, which this would append to what the server has.
-      .filter(([name]) => name !== 'WANDB_RESUME')
+      WANDB_RESUME: undefined,
+    }
     this.isStarted = true
     this.why = ''
     try {
@@ -132,7 +126,7 @@ export class Upload {
       const log = openSync(this.log, 'w', 0o600)
       const command = [`${WANDB_SYNC_MS / 1000}`, program, ...this.args]
       const child = spawn('/bin/sh', ['-c', `${WITHIN}within "$@"`, 'rankzero', ...command], {
-        cwd: dirname(dirname(this.dir)), env: { ...Object.fromEntries(kept), ...login }, detached: true,
+        cwd: dirname(dirname(this.dir)), env, detached: true,
         stdio: ['ignore', log, log],
       })
       closeSync(log)

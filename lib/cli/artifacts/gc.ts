@@ -22,7 +22,7 @@ import { contentsOf, runsWithAssets, type RunAssets, neededBy } from './runs.ts'
 import { cleanSnapshots } from '../../artifact/store/snapshot-cleanup.ts'
 import { wallMs } from '../../base/clock.ts'
 import { gcText, size } from './text.ts'
-import { readChosen, takesVersions } from '../../backend/index.ts'
+import { readChosen, takesVersions, versionsFor } from '../../backend/index.ts'
 import type { Ledger } from '../../ledger/index.ts'
 import { sideStreamOf } from '../../state/accounting/delivered.ts'
 
@@ -240,6 +240,7 @@ function pendingIn(ledger: Ledger, run: string): [digest: string, reason: string
   return backends.flatMap((backend) => {
     const { settled } = state.standing(sideStreamOf(backend, 'versions'))
     const reason = `${backend} has not received it (rankzero sync ${run})`
-    return state.artifacts.complete.slice(settled).map(({ digest }): [string, string] => [digest, reason])
+    return versionsFor(backend, state.artifacts.complete).slice(settled)
+      .map(({ digest }): [string, string] => [digest, reason])
   })
 }

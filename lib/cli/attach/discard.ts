@@ -1,15 +1,6 @@
 /** Removes the run that `rankzero run` opened for a script that then resumed another one. */
-import {
-  createReadStream,
-  createWriteStream,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  rmdirSync,
-  rmSync,
-} from 'node:fs'
+import { existsSync, readdirSync, rmdirSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { pipeline } from 'node:stream/promises'
 import { readJson } from '../../ledger/json-file.ts'
 import { readEndpoint } from '../../ledger/run-directory.ts'
 import { consolePath } from '../../ledger/run-paths.ts'
@@ -20,6 +11,7 @@ import { tryLock } from '../../ledger/lockdb.ts'
 import { fencePath } from '../../lock/meeting.ts'
 import { unusedPath, type Unused } from '../../lock/resume.ts'
 import { ATTACH_GRACE_MS, ATTACH_POLL_MS } from '../limits.ts'
+import { moveConsole } from './console.ts'
 
 /** What a run without ranks consists of. Any other file may be the user's. */
 const OWN =
@@ -36,7 +28,7 @@ export async function discardUnused(dir: string): Promise<string | null> {
   try {
     const reason = await whyNeeded(dir)
     if (reason !== null) return reason
-    await moveConsole(dir, unused)
+    await moveOutput(dir, unused)
     removeDerived(dir)
     const other = readdirSync(dir).find((name) => !OWN.test(name))
     if (other !== undefined) return `it contains ${other}`
@@ -62,17 +54,9 @@ async function whyNeeded(dir: string): Promise<string | null> {
 }
 
 /** With `--nproc`, the workers' output was saved here, but belongs to the resumed run. */
-async function moveConsole(dir: string, { resumed, role }: Unused): Promise<void> {
+async function moveOutput(dir: string, { resumed, role }: Unused): Promise<void> {
   const root = consolePath(dir)
   if (resumed === undefined || !existsSync(root)) return
-  const target = consolePath(resumed, role)
-  mkdirSync(target, { recursive: true })
-  for (const name of readdirSync(root, { recursive: true, encoding: 'utf8' })) {
-    if (!/^(rank-\d+\.log|collapsed\.jsonl)$/.test(basename(name))) continue
-    const to = createWriteStream(join(target, basename(name)), { flags: 'a' })
-    // The last line of a killed supervisor may be incomplete.
-    if (name.endsWith('.jsonl')) to.write('\n')
-    await pipeline(createReadStream(join(root, name)), to)
-    rmSync(join(root, name))
-  }
+  const ofRoles = readdirSync(root).flatMap((name) => (name.startsWith('role-') ? join(root, name) : []))
+  for (const from of [root, ...ofRoles]) await moveConsole({ from, to: consolePath(resumed, role) })
 }

@@ -12,14 +12,18 @@ import { say } from '../../base/terminal.ts'
 import { RESUME_MODES, type Attached, type Provisional } from '../../launch/selection/attach.ts'
 import { fullDiskOf, fullDiskText } from '../../ledger/full-disk.ts'
 import { writeJson } from '../../ledger/json-file.ts'
+import { readStatus } from '../../ledger/run-directory.ts'
 import { restartCount, unusedPath, type Unused } from '../../lock/resume.ts'
 import { mustBeComplete } from '../../query/copy.ts'
 import { sha256 } from '../../rank/sha256.ts'
-import { findRun, type FoundRun } from '../../reader/find-run.ts'
+import type { FoundRun } from '../../reader/find-run.ts'
+import { runToResume } from '../../reader/run-to-resume.ts'
 import { awaitStartingRun } from '../../reader/starting-run.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
+import { givenKeyOf } from '../../record/run-id.ts'
 import { closedPath, mustHaveAccess } from './access.ts'
 import type { InBucket } from './bucket.ts'
+import { consoleSizes } from './console.ts'
 import { findByKey, findRequeued, findsAliases, projectOf, reserve } from './find.ts'
 import { admit, isOfOwnLaunch, isTakenByOther } from './launch.ts'
 import { awaitStored, hasData, look } from './look.ts'
@@ -69,7 +73,7 @@ async function attachTo(caller: Caller, opened: Opened | null, bucket: InBucket 
   try {
     const guest = isOwn ? null : (bucket?.asGuest(found) ?? null)
     if (guest === null && (resume !== 'never' || isOwn)) await bucket?.awaitTurn(found, isOwn)
-    const { resumed, lastStep, continuation, at } = await admit(guest ?? found, caller, isOwn, check)
+    const { resumed, lastStep, continuation, at, members } = await admit(guest ?? found, caller, isOwn, check)
     const isStaged = !isOwn && resumed && (await hasStages(found, caller, bucket))
     const stagesSince = isOwn ? opened.attached?.stagesSince : isStaged ? at : undefined
     const answer = {
@@ -83,6 +87,10 @@ async function attachTo(caller: Caller, opened: Opened | null, bucket: InBucket 
         meeting: sha256(`guest\0${meeting}\0${found.run}\0${caller.role}`).slice(0, 32),
       }),
       ...(stagesSince !== undefined && { stagesSince }),
+      ...(key === null && { storedKey: storedKeyOf(found) }),
+      ...(caller.isSupervisor && {
+        before: { processes: members, console: consoleSizes(guest ?? found, caller) },
+      }),
       // A run that another node of this job has just created will get whatever project the script names.
       ...(provisional && resumed && { provisional }),
     }
@@ -229,8 +237,13 @@ function warnUnseen({ resume, isSupervisor, place: { dir, env } }: Caller): void
   )
 }
 
+function storedKeyOf({ dir }: FoundRun): string | null {
+  const status = readStatus(dir)
+  return status && givenKeyOf(status)
+}
+
 function named({ place, isSupervisor }: Caller, run: string): FoundRun {
-  const found = findRun(place.dir, run)
+  const found = runToResume(place.dir, run)
   if (isSupervisor || dirname(found.dir) === place.dir) return found
   throw new RankzeroError(
     'USAGE',

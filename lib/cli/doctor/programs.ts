@@ -78,7 +78,7 @@ function interpreterOf(script: string): string | null {
     return null
   }
   const path = /^#!(\S+)/.exec(head.toString('latin1'))?.[1] ?? ''
-  return /python[\d.]*$/.test(path) && existsSync(path) ? path : null
+  return /python[\d.]*t?$/.test(path) && existsSync(path) ? path : null
 }
 
 /** What it prints, '' when it fails or prints nothing in time. */

@@ -51,7 +51,7 @@ interface Flags extends Shared, QueryFlags {
 const ROWS_AT_ONCE = 8192
 const KINDS = [
   'rows', 'points', 'texts', ...COUNTS, 'packed-runs', 'run-rows', 'status', 'use', 'version', 'assets',
-  'saved-files', 'labels', 'search', 'table', 'versions',
+  'saved-files', 'labels', 'search', 'table', 'versions', 'launches',
 ]
 
 /** What `rankzero.read` of Python starts: hidden, since its output is for programs (frames.ts). */
@@ -106,6 +106,7 @@ const readCommand = (): Command => withQueryOptions(command('columns'))
     }
     const found = await (flags.wait ? waitWhileCallerLives : findRun)(dirOf(flags), run)
     if (what === 'status') return write(await (flags.brief ? brief(found) : shown(found, metric)))
+    if (what === 'launches') return writeLaunches(found)
     if (what === 'versions') return writeVersions(found)
     if (what === 'table') return writeLoggedTable(found, flags)
     const { openToRead } = await import('../../query/index.ts')
@@ -189,6 +190,11 @@ async function brief(found: FoundRun): Promise<Uint8Array[]> {
   const status = lookWithAssets(found, await new Viewer(found).picture())
   const { metrics } = status
   return jsonFrame({ ...status, metrics: isCut(status) ? null : metrics, metricCount: metrics.length })
+}
+
+async function writeLaunches(found: FoundRun): Promise<void> {
+  const { RunReader } = await import('../../read.ts')
+  await write(jsonFrame({ launches: new RunReader(found).launches }))
 }
 
 /** All metrics, also where its status file has no room for them. */

@@ -3,15 +3,20 @@ import { say } from '../../base/terminal.ts'
 import type { FollowOptions, RunEvent } from '../../query/follow/events.ts'
 import type { FoundRun } from '../../reader/find-run.ts'
 import { followRun } from '../../reader/follow.ts'
+import { followRuns } from '../../reader/follow-runs.ts'
 import { jsonNumber } from '../../record/index.ts'
 import { EXPONENT_FROM, jsonLine } from '../../record/row.ts'
 import { streamSink } from '../io/sink.ts'
 
-export async function printEvents(found: FoundRun, options: FollowOptions): Promise<void> {
+/** @param found A run, or the descriptor of a session's list of runs. */
+export async function printEvents(found: FoundRun | number, options: FollowOptions): Promise<void> {
+  const warn = (what: string): void => say(`damaged: ${what}`)
+  const events =
+    typeof found === 'number' ? followRuns(found, options, warn) : followRun(found, options, warn)
   const sink = streamSink(process.stdout)
   let flush: NodeJS.Immediate | undefined
   try {
-    for await (const event of followRun(found, options, (what) => say(`damaged: ${what}`))) {
+    for await (const event of events) {
       // Lines are collected only until the follower pauses.
       flush ??= setImmediate(() => {
         flush = undefined
@@ -35,5 +40,6 @@ function lineOf(event: RunEvent): string {
   const cells = Object.entries(event.row).map(
     ([name, cell]) => [name, typeof cell === 'number' ? jsonNumber(cell) : cell] as const,
   )
-  return `{"type":"row","row":${jsonLine(Object.fromEntries(cells)).trimEnd()},"cursor":"${event.cursor}"}`
+  const rest = JSON.stringify({ ...event, type: undefined, row: undefined }).slice(1)
+  return `{"type":"row","row":${jsonLine(Object.fromEntries(cells)).trimEnd()},${rest}`
 }

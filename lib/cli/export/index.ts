@@ -31,6 +31,7 @@ interface Flags extends Shared {
   cursor?: string
   wait?: true
   untilEof?: true
+  runList?: string
 }
 
 const FORMATS = ['jsonl', 'csv', 'parquet'] as const
@@ -91,6 +92,7 @@ export const exportCommand = (): Command => command('export')
   .option('--wait', 'With --follow, wait for a run that has not started')
   // For Python, which may be killed while no event is due.
   .addOption(new Option('--until-eof').hideHelp())
+  .addOption(new Option('--run-list <FD>').hideHelp())
   .addHelpText('after', HELP)
   .action(async (run: string, flags: Flags, own: Command) => {
     const format = flags.json === true ? 'jsonl' : FORMATS.find((one) => one === (flags.format ?? 'jsonl'))
@@ -143,7 +145,8 @@ async function follow(run: string, format: Format, flags: Flags): Promise<void> 
   if (format !== 'jsonl') throw new RankzeroError('USAGE', '--follow prints only jsonl', 'omit --format')
   if (flags.untilEof === true) process.stdin.on('end', () => process.exit(0)).resume()
   const { printEvents } = await import('./follow.ts')
-  const found = await (flags.wait ? findRunOnceStarted : findRun)(dirOf(flags), run)
+  const find = flags.wait ? findRunOnceStarted : findRun
+  const found = flags.runList === undefined ? await find(dirOf(flags), run) : Number(flags.runList)
   await printEvents(found, { metrics: flags.metric, cursor: flags.cursor })
 }
 

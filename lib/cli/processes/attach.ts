@@ -14,6 +14,7 @@ import { findSetting } from '../../config/find.ts'
 import { signatureOfProcess } from '../../lock/resume.ts'
 import { parseJson } from '../../base/subprocess.ts'
 import { DEFAULT_ROLE } from '../../record/index.ts'
+import { moveConsole, type ConsoleMove } from '../attach/console.ts'
 import { discardUnused } from '../attach/discard.ts'
 import { earlierRuns } from '../attach/find.ts'
 import { headRunOf } from '../attach/head-run.ts'
@@ -100,6 +101,7 @@ async function answer(argv: readonly string[]): Promise<object> {
     'backends',
     'on-collision',
     'discard',
+    'move-console',
     'stage',
     'of',
     'since',
@@ -113,6 +115,8 @@ async function answer(argv: readonly string[]): Promise<object> {
   const flags = read(argv, texts, ['pool', 'later', 'guest'])
   const unused = text(flags, 'discard')
   if (unused !== null) return { kept: await discardUnused(unused) }
+  const move = parseJson<ConsoleMove>(text(flags, 'move-console') ?? '')
+  if (move !== null) return moveConsole(move).then(() => ({}))
   const step = parseJson<StepRequest>(text(flags, 'step') ?? '')
   if (step?.[2]) return placeStep(step)
   sources.layers = readConfig(process.env).layers

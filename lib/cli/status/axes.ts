@@ -1,7 +1,7 @@
 /** The place of each listed row on its declared x axis. Under wandb, the step is only a row number. */
 import type { MetricStatus, RunStatus } from '../../record/run-status.ts'
 
-/** The text to show in place of a metric's step; undefined if its x is unknown. */
+/** The value of a metric's axis at a step; undefined if its x is unknown. */
 export type AxisLabel = (metric: MetricStatus, step: number) => string | undefined
 
 /** An axis is logged with its metrics, or shortly before them. */

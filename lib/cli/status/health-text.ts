@@ -30,16 +30,20 @@ export function paramsText(params: readonly ParamStatus[], title = 'param', plur
     const others = otherRoles.map((one) => `; ${one.role}: ${valuesText(one)}`)
     const text = valuesText(param) + others.join('')
     const name = `${key}${' '.repeat(width - [...key].length)}`
-    return `${name}  ${divergence === undefined ? text : style('yellow', text)}`
+    return `${name}  ${divergence === undefined || param.reduce ? text : style('yellow', text)}`
   })
   const more = params.length > LISTED_MAX
     ? [`… ${count(params.length - LISTED_MAX)} more ${plural} (see --json)`] : []
   return `\n${[style('dim', `${title.padEnd(width)}  value`), ...lines, ...more].join('\n')}\n`
 }
 
-const valuesText = ({ value, divergence }: Pick<ParamStatus, 'value' | 'divergence'>): string =>
-  divergence === undefined ? short(value)
-    : cut(divergence.map((one) => `${short(one.value)} (${ranksOf(one.ranks)})`), 'values').join(', ')
+function valuesText(param: Pick<ParamStatus, 'value' | 'reduce' | 'divergence'>): string {
+  const { value, reduce, divergence } = param
+  const ranks = divergence?.map((one) => `${short(one.value)} (${ranksOf(one.ranks)})`)
+  const each = ranks && cut(ranks, 'values').join(', ')
+  if (reduce === undefined) return each ?? short(value)
+  return `${short(value)}; ${reduce} of ${each ?? 'equal values'}`
+}
 
 export function short(value: unknown, charsMax = VALUE_CHARS_MAX): string {
   const text = typeof value === 'string' ? value : JSON.stringify(value) ?? 'null'

@@ -45,7 +45,7 @@ Metric columns:
   value      value reduced over all ranks
   min, max   lowest and highest value, and the rank that logged it
   ranks      ranks that contributed to the row / ranks expected
-  axis       the declared x axis, whose value is then shown as the step
+  axis       the declared x axis, and its value at that step
 
 The health line appears only if there is a problem: a hang, missing ranks, or the first NaN of a metric.
 Stragglers are listed under findings.
@@ -70,7 +70,7 @@ Example:
 async function pictureOf(
   { dir }: FoundRun, viewer: Viewer,
 ): Promise<(RunStatus & Pick<ShownStatus, 'unindexed'>) | null> {
-  const picture = await viewer.picture()
+  const picture = await viewer.picture(true)
   if (picture?.state !== 'ended') return picture
   const { isUnindexed } = await import('../../query/status/unindexed.ts')
   return isUnindexed(dir) ? { ...picture, unindexed: true } : picture

@@ -15,6 +15,7 @@ import { findingFields } from './findings-text.ts'
 import type { Goodput } from '../../record/diagnosis.ts'
 import { healthFields, paramsText, short } from './health-text.ts'
 import { loaderFields } from './loader-text.ts'
+import { launchFields } from './launches-text.ts'
 import { provenanceFields } from './provenance-text.ts'
 import { roleColumn, roleFields } from './roles-text.ts'
 import { crashStepNote, rankStepNote } from './step-notes.ts'
@@ -68,7 +69,10 @@ export function fieldsOf(status: ShownStatus, now: number, withDetails = false):
       + timeOf(status, now)],
     ...findingFields(status, now, withDetails),
     ['key', status.key],
+    ...status.user === undefined ? [] : [['user', status.user] satisfies Field],
     ...forkFields(status),
+    ...status.inPlaceOf === undefined ? []
+      : [['job', `was to resume run ${status.inPlaceOf}, but no rank joined`] satisfies Field],
     ...describedFields(status),
     ...status.roles !== undefined ? roleFields(status.roles)
       : status.ranks === 0 && joined === 0 ? [] // No rank has called init(), so their number is unknown.
@@ -79,12 +83,13 @@ export function fieldsOf(status: ShownStatus, now: number, withDetails = false):
     ['points', pointsLine(status)],
     ...artifactFields(status.artifacts, status.artifactProblems),
     ...status.backends.flatMap((backend): Field[] =>
-      [['backend', backendLine(backend)], ...omissionFields(backend), ...callFields(backend)]),
+      [['backend', backendLine(backend)], ...omissionFields(backend), ...unsupportedFields(backend),
+        ...callFields(backend)]),
     ...(work === '' ? [] : [['processes', work] satisfies Field]),
     ...(status.state === 'ended' ? [] : nodeFields(status.nodes ?? [])),
     ['directory', status.bucket !== undefined ? `${status.bucket.url}/${status.run}`
       : clocks.length > 1 ? `${status.host}:${status.dir}` : status.dir],
-    ...provenanceFields(status.provenance),
+    ...provenanceFields(status.provenance), ...launchFields(status),
     ...(status.unlogged ?? []).map((why): Field => ['not logged', why]),
     ...clocks.length > 1 ? [['clocks', clocksLine(clocks)] satisfies Field] : [],
     ...denied === 0 ? []
@@ -186,6 +191,18 @@ const filesText = (files: BackendStatus['assets'], noun: string): string =>
 const omissionFields = ({ omissions = [] }: BackendStatus): Field[] =>
   omissions.filter(({ unit }) => unit !== 'version').map((one) => ['', omissionText(one)])
 
+function unsupportedFields({ unsupported }: BackendStatus): Field[] {
+  if (unsupported === undefined) return []
+  const { versions = 0, assets = 0, largeFiles = 0, histograms = 0, confusionMatrices = 0 } = unsupported
+  const parts = [
+    versions > 0 && plural(versions, 'artifact version'), assets > 0 && plural(assets, 'asset'),
+    largeFiles > 0 && `${plural(largeFiles, 'file')} over 2 GiB`,
+    histograms > 0 && `the histograms of ${plural(histograms, 'name')}`,
+    confusionMatrices > 0 && `the confusion matrices of ${plural(confusionMatrices, 'name')}`,
+  ]
+  return [['', `not sent, because it cannot take them: ${parts.filter(Boolean).join(', ')}`]]
+}
+
 function backendLine(
   { name, state, pending, fault, ageMs, use, archive, missing, assets, versions, ...rare }: BackendStatus,
 ): string {
@@ -286,15 +303,19 @@ export function metricTable({ metrics, state }: ShownStatus, listedMax: number, 
     .map((row) => state === 'live' && row.lastSealed ? { ...row, ...row.lastSealed, sealed: true } : row)
   const role = roleColumn(metrics)
   const someBest = listed.some(({ best }) => best !== undefined)
-  const axisOf = (row: MetricStatus): string | null => x?.(row, row.step) ? row.stepMetric ?? null : null
-  const someAxis = listed.some(axisOf)
-  const at = (row: MetricStatus, step: number): string =>
-    axisOf(row) === null ? count(step) : x?.(row, step) ?? `step ${count(step)}`
+  // Checkpoints are named by their step, so the axis has a column of its own.
+  const onAxis = (row: MetricStatus, step: number): string | null => {
+    const value = x?.(row, step)
+    return value === undefined ? null : `${row.stepMetric} ${value}`
+  }
+  const someAxis = listed.some((row) => onAxis(row, row.step))
+  const bestAt = (row: MetricStatus, step: number): string =>
+    [count(step), onAxis(row, step)].filter(Boolean).join(', ')
   const rows = listed.map((row) => [
-    row.metric, ...role.cell(row), `${at(row, row.step)}${row.sealed ? '' : '*'}`, brief(row.value),
+    row.metric, ...role.cell(row), `${count(row.step)}${row.sealed ? '' : '*'}`, brief(row.value),
     held(row.min, row.minRank), held(row.max, row.maxRank), `${row.count}/${row.expected}`,
-    ...someBest ? [row.best ? `${brief(row.best.value)} (${at(row, row.best.step)})` : null] : [],
-    ...someAxis ? [axisOf(row)] : [],
+    ...someBest ? [row.best ? `${brief(row.best.value)} (${bestAt(row, row.best.step)})` : null] : [],
+    ...someAxis ? [onAxis(row, row.step)] : [],
   ])
   const head = ['metric', ...role.head, 'step', 'value', 'min (rank)', 'max (rank)', 'ranks']
   return table([...head, ...someBest ? ['best (step)'] : [], ...someAxis ? ['axis'] : []], rows)

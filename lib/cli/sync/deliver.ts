@@ -1,5 +1,7 @@
 import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { isOfEntries, takesRows } from '../../backend/index.ts'
+import { greatest } from '../../base/extremes.ts'
 import { hostName, isAlive } from '../../base/platform.ts'
 import { jsonAside } from '../../base/subprocess.ts'
 import { readStatus } from '../../ledger/run-directory.ts'
@@ -58,6 +60,8 @@ export interface Delivered {
   delivered: number
   /** Points that backends took, each for itself. */
   sent: number
+  /** Points that reached the ledger or a backend, each once. */
+  points: number
   /** Points that are not in the ledger, or not at a backend. */
   pending: number
   lost: number
@@ -79,9 +83,12 @@ export async function deliver(place: DaemonPlace, target: Target): Promise<Deliv
   const admitted = (findFullDisk(placeOf(runDir), before)?.status ?? before)?.books.admitted ?? 0
   const result = (dir: string | null, state?: string): Delivered => {
     const { now, counted, full, stranded } = current(placeOf(dir), target.meetings)
+    const delivered = counted.books.admitted - admitted
+    const sent = (now?.backends ?? [])
+      .map(({ name }) => Math.max(0, sentTo(name, now) - sentTo(name, before)))
     return {
       run: now?.run ?? run, dir, meeting, state: state ?? now?.state ?? 'none', status: now?.status ?? null,
-      delivered: counted.books.admitted - admitted, sent: Math.max(0, sentOf(now) - sentOf(before)),
+      delivered, sent: sent.reduce((sum, one) => sum + one, 0), points: greatest(sent, delivered),
       pending: pendingOf(counted), lost: counted.books.lost, ...omittedOf(now), ...missingOf(now, stranded),
       ...full && { error: faultText(full), remedy: full.remedy },
     }
@@ -217,10 +224,12 @@ const missingOf = (status: RunStatus | null, stranded: readonly string[] = []): 
 const notTaken = (backend: string, pending: number, what: string, fault = 'see rankzero status'): string[] =>
   pending === 0 ? [] : [`${backend} has not accepted ${plural(pending, what)}: ${fault}`]
 
-const sentOf = (status: RunStatus | null): number => (status?.backends ?? [])
-  .filter(({ name }) => name !== 'local')
-  .reduce((sum, { pending, rejected = 0 }) =>
-    sum + status!.books.merged + status!.books.open - pending - rejected, 0)
+function sentTo(name: string, status: RunStatus | null): number {
+  const backend = status?.backends.find((one) => one.name === name)
+  if (!status || !backend || name === 'local' || !(takesRows(name) || isOfEntries(name))) return 0
+  const { pending, rejected = 0, thinned = 0 } = backend
+  return status.books.merged + status.books.open - pending - rejected - thinned
+}
 
 /** Whether an aggregator is at work: one of another host replaces its picture now and then. */
 async function isServed({ state, dir, processes }: ShownStatus): Promise<boolean> {

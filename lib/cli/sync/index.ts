@@ -48,14 +48,17 @@ export const syncCommand = (exit: Exit): Command =>
     .option('--join <DIR>', 'Merge in DIR, a run directory of the same run from another node')
     .option(
       '--json',
-      'Print one JSON object per run: run, dir, state, status, delivered, sent, pending, lost',
+      'Print one JSON object per run: run, dir, state, status, points, delivered, sent, pending, lost',
     )
     .addHelpText(
       'after',
       `
 For each run, sync prints the state, the final status, and the number of points delivered by this call, still
-pending, and lost. A point counts as pending until it is in the ledger, then once for each backend that has
-not accepted it. Runs whose processes are still alive are skipped. The exit status is 4 if data is still
+pending, and lost. A point counts as delivered once, whether it reached the ledger, backends or both. In JSON,
+that is points; delivered counts the ledger alone, and sent adds up the backends. A point counts as pending
+until it is in the ledger, then once for each backend that has not accepted it.
+
+Runs whose processes are still alive are skipped. The exit status is 4 if data is still
 pending, and sync names the place of any on this node. Data that a backend has rejected or that was
 downsampled is named on stderr, and in the JSON fields rejected and omissions.
 
@@ -119,7 +122,8 @@ async function sync(names: string[], flags: Flags, exit: Exit): Promise<void> {
     for (const other of others) {
       if (one.state !== 'ended' || brought.has(nameOf(other))) continue
       const next = await deliverRun(place, { ...target, left: other, meeting: other.meeting })
-      one = { ...next, delivered: one.delivered + next.delivered, sent: one.sent + next.sent }
+      const [delivered, sent] = [one.delivered + next.delivered, one.sent + next.sent]
+      one = { ...next, delivered, sent, points: one.points + next.points }
     }
     for (const part of [left, ...others]) brought.add(nameOf(part))
     process.stdout.write(flags.json === true ? `${JSON.stringify(one)}\n` : line(printableAll(one)))
@@ -227,12 +231,11 @@ function amongOrphans({ part, error }: Missing, orphans: readonly Planned[], dir
 
 function line(one: Delivered): string {
   const end = one.status === null ? one.state : `${one.state}, ${one.status}`
-  const { run, meeting, delivered, sent, pending, lost, error } = one
-  const toBackends = sent === 0 ? '' : ` (${count(sent)} to backends)`
+  const { run, meeting, points, pending, lost, error } = one
   // It never got as far as books.
   const name = run ?? `(no run yet, rendezvous ID ${meeting})`
   if (one.state === 'none' && error !== undefined) return `${name}  ${error}\n`
-  const books = `${plural(delivered, 'point')} delivered${toBackends}, ${count(pending)} pending, `
+  const books = `${plural(points, 'point')} delivered, ${count(pending)} pending, `
     + `${count(lost)} lost${rejectedText(one)}`
   const why = error === undefined ? '' : `; ${error}`
   const parts = one.dir === null ? null : elsewhere(readStatus(one.dir)?.members ?? [], one.dir)

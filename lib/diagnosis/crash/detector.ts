@@ -41,7 +41,8 @@ export class CrashDetector implements Detector {
     const isWhole = ({ suspects }: Case): boolean => !suspects.some(({ failure }) => failure.summarized)
     const causes = cases.filter((one) => isWhole(one) && !followsChild(one, probed))
     this.#forgetAllBut(cases)
-    return { findings: causes.flatMap((one) => this.#judge(one, input, ending) ?? []) }
+    const drafts = causes.flatMap((one) => this.#judge(one, input, ending) ?? [])
+    return { findings: withoutRepeats(drafts, input.findings, failures) }
   }
 
   #forgetAllBut(cases: readonly Case[]): void {
@@ -83,6 +84,24 @@ export class CrashDetector implements Detector {
     this.#raised.add(id)
     return draftOf(id, origin, launch)
   }
+}
+
+/** A process that fails a run and resumes it is in two launches, but each of its failures is one crash. */
+function withoutRepeats(
+  drafts: readonly FindingDraft[],
+  stored: readonly FindingDraft[],
+  failures: readonly Failure[],
+): FindingDraft[] {
+  const known = new Map(stored.map((one) => [one.id, one]))
+  return drafts.filter((draft) => {
+    const { id, failure } = draft
+    const isSame = (other: Failure | undefined): boolean =>
+      failure?.attempt !== undefined && other !== undefined && keyOf(other) === keyOf(failure)
+    const told = [...known.values()].filter((one) => isSame(one.failure)).length
+    const isRepeat = !known.has(id) && told > 0 && told >= failures.filter(isSame).length
+    if (!isRepeat) known.set(id, draft)
+    return !isRepeat
+  })
 }
 
 function caseOfLaunch(launch: Launch, listed: ReadonlyMap<string, Failure>): Case {

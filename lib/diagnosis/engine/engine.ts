@@ -18,7 +18,7 @@ export interface Stored {
 
 export interface EngineOptions extends Pick<
   DetectorInput,
-  'failures' | 'ending' | 'loggedAt' | 'loggedNonfinite' | 'hasMetrics' | 'onHang' | 'paces'
+  'failures' | 'ending' | 'loggedAt' | 'loggedNonfinite' | 'hasMetrics' | 'onHang' | 'paces' | 'stages'
 > {
   detectors: readonly Detector[]
   stored: Stored
@@ -56,8 +56,9 @@ export class Engine {
 
   /** @param final The run is ending. */
   check(now: number, final = false): Outcome {
-    const { stored, failures, ending, loggedAt, loggedNonfinite, hasMetrics, onHang, paces } = this.#options
-    const sources = { failures, ending, loggedAt, loggedNonfinite, hasMetrics, onHang, paces }
+    const { stored, failures, ending, loggedAt, loggedNonfinite, hasMetrics, onHang, paces, stages } =
+      this.#options
+    const sources = { failures, ending, loggedAt, loggedNonfinite, hasMetrics, onHang, paces, stages }
     const outcome: Outcome = { findings: [], totals: [], requests: [], problems: [] }
     const launches = this.processes.launches(now)
     this.#log.adopt(stored.list())

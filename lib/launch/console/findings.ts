@@ -11,7 +11,7 @@ import type { RunStatus } from '../../record/run-status.ts'
 export class FindingPrinter {
   readonly #shm: string
   readonly #startedAt = wallMs()
-  /** Meeting and ID, because IDs are unique only within a run. */
+  /** Run and ID, because IDs are unique only within a run. */
   readonly #printed = new Set<string>()
   /** Reading a disk that hangs would block the supervisor, so a directory on a disk has to respond first. */
   #isResponding: boolean
@@ -26,9 +26,11 @@ export class FindingPrinter {
       )
   }
 
-  look(meeting: string): void {
+  /** @param run Its ID, if that is known. A run that a script resumes in mid-job has several meetings. */
+  look(meeting: string, run: string | null = null): void {
     if (!this.#isResponding) return
-    for (const { id, line } of takeNotices(noticesPath(this.#shm, meeting))) this.#print(meeting, id, line)
+    const notices = takeNotices(noticesPath(this.#shm, meeting))
+    for (const { id, line } of notices) this.#print([meeting, run], id, line)
   }
 
   /** Null until shared memory is known to respond. */
@@ -37,17 +39,18 @@ export class FindingPrinter {
   }
 
   /** Prints what is left. Findings from before this job belong to an earlier launch. */
-  finish(meeting: string, status: RunStatus | null): void {
-    this.look(meeting)
-    for (const { id, line } of status?.notices ?? []) this.#print(meeting, id, line)
+  finish(meeting: string, status: RunStatus | null, run: string | null = null): void {
+    this.look(meeting, run)
+    for (const { id, line } of status?.notices ?? []) this.#print([meeting, run], id, line)
     for (const finding of status?.findings ?? []) {
-      if (finding.at >= this.#startedAt) this.#print(meeting, announcementId(finding), findingLine(finding))
+      if (finding.at < this.#startedAt) continue
+      this.#print([meeting, run], announcementId(finding), findingLine(finding))
     }
   }
 
-  #print(meeting: string, id: string, line: string): void {
-    const key = `${meeting} ${id}`
-    if (!this.#printed.has(key)) say(line)
-    this.#printed.add(key)
+  #print(names: readonly (string | null)[], id: string, line: string): void {
+    const keys = names.flatMap((name) => (name ? `${name} ${id}` : []))
+    if (!keys.some((key) => this.#printed.has(key))) say(line)
+    for (const key of keys) this.#printed.add(key)
   }
 }

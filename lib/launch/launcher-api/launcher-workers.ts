@@ -5,6 +5,7 @@ import { RankzeroError } from '../../base/errors.ts'
 import { isRunning, listProcesses, procFile, procStart } from '../../base/platform.ts'
 import { say } from '../../base/terminal.ts'
 import { jobRunsPath, readJobLog, readJobRuns } from '../../journal/job-runs.ts'
+import { removeFile } from '../../journal/process.ts'
 import type { JobRun } from '../../rank/index.ts'
 import { withoutSecrets } from '../../record/secrets.ts'
 import { freePort, holdsSecret, pythonDir, pythonPath, takerDir, workerEnv } from '../command.ts'
@@ -12,8 +13,10 @@ import { isFailure, type Exit } from '../core-outcome.ts'
 import { integerOption } from '../selection/declared.ts'
 import type { SuperviseOptions, Supervision } from '../options.ts'
 import { HEAD_SESSION_MS, RUN_NAME_POLL_MS } from '../limits.ts'
+import { conductOf, type Conduct, type Launch } from './core-result.ts'
+import { RunList } from './run-list.ts'
 import { rankEnv } from './session-env.ts'
-import { SessionLaunch } from './session-launch.ts'
+import { scratchFileOf, SessionLaunch } from './session-launch.ts'
 import type { Attempt, ProcessExit, Request, RunRequest, RunResult, World } from './session-types.ts'
 
 /** PyTorch's default. */
@@ -34,6 +37,8 @@ export interface Launcher {
   isGone(): boolean
   reply: (answer: object) => void
   refuse: (error: unknown) => void
+  /** Called once, when the launcher has ended the session. */
+  concluded: (conduct: Conduct) => void
 }
 
 type Sizes = Record<keyof World, number>
@@ -60,6 +65,8 @@ class Attempts {
   readonly #id: string
   #world: Sizes
   #restarts = 0
+  /** `firstLine`: how many lines of the job's log belong to earlier launches. */
+  readonly #launches: (Omit<Launch, 'meetings'> & { exits: Exit[]; firstLine: number })[] = []
   #exits: Exit[] = []
   /** How many lines of the job's log belong to earlier attempts. */
   #linesBefore = 0
@@ -74,7 +81,12 @@ class Attempts {
   }
 
   async serve(): Promise<Exit[]> {
-    await this.#answer(this.#describe())
+    const list = new RunList(scratchFileOf(this.#job.env, 'session'))
+    const first = await this.#describe()
+    list.add(first.dir)
+    this.#job.onRun((dir) => list.add(dir))
+    this.#begin(null, false)
+    this.#launcher.reply({ ...first, runList: list.path })
     for await (const request of this.#launcher.requests) {
       if (request.type === 'end') return this.#stopWorkers(false).then(() => this.#conclude(request))
       if (request.type === 'exited') this.#exited(exitOf(request.rank, request))
@@ -89,8 +101,27 @@ class Attempts {
       }
     }
     await this.#stopWorkers(true)
+    // The launcher may have died before it could remove the file.
+    if (list.path !== undefined) removeFile(list.path)
     await waitForOrphans(this.#job.env)
     return this.#conclude({})
+  }
+
+  /** A call of `run()` takes the place of a launch that has had no workers. */
+  #begin(call: string | null, isRestart: boolean, exits: Exit[] = []): void {
+    const [firstLine, last] = [this.#loggedRuns().length, this.#launches.at(-1)]
+    const isEmpty = last?.call === null && last.exits.length === 0 && last.firstLine === firstLine
+    if (isEmpty) this.#launches.pop()
+    this.#launches.push({ call, isRestart: isRestart || (isEmpty && last.isRestart), exits, firstLine })
+    this.#exits = exits
+  }
+
+  #launchesWithRuns(): Launch[] {
+    const lines = this.#loggedRuns()
+    return this.#launches.map(({ firstLine, ...launch }, i) => {
+      const own = lines.slice(firstLine, this.#launches[i + 1]?.firstLine)
+      return { ...launch, meetings: [...new Set(own.flatMap(({ meeting }) => meeting || []))] }
+    })
   }
 
   #answer(result: Promise<object>): Promise<void> {
@@ -133,7 +164,7 @@ class Attempts {
       throw new RankzeroError('USAGE', why, 'end it, and open another one that resumes the key')
     }
     this.#world = sizes
-    this.#exits = []
+    this.#begin(null, true)
     this.#linesBefore = this.#loggedRuns().length
     this.#restarts++
     this.#job.stopRequest.close()
@@ -165,10 +196,11 @@ class Attempts {
     const envs = Array.from({ length: localWorldSize }, (_, i) =>
       rankEnv(env, nodeRank * localWorldSize + i, {}),
     )
-    this.#exits = workers.exits
+    this.#begin(JSON.stringify(request), false, workers.exits)
     this.#hasLaunched = true
     try {
-      return await workers.run({ ...nproc, ...(nodes > 1 && { console: 'raw' }), request, envs })
+      const result = await workers.run({ ...nproc, ...(nodes > 1 && { console: 'raw' }), request, envs })
+      return { ...result, runs: await this.#job.idsOf(this.#launchesWithRuns().at(-1)?.meetings ?? []) }
     } catch (error) {
       this.#exits.push(exitOf(-1, { exitCode: error instanceof RankzeroError ? error.exit : 1 }))
       throw error
@@ -183,6 +215,10 @@ class Attempts {
   /** Success needs evidence: the exits of all workers here, or the launcher's report. */
   #conclude(end: ProcessExit & { isUnused?: boolean }): Exit[] {
     const [exits, job, own] = [this.#exits, this.#job, exitOf(-1, { ...end, pid: 0, killed: false })]
+    // A `restart()` without workers after it has repaired nothing.
+    const launches = this.#launchesWithRuns().filter((one) => one.exits.length + one.meetings.length > 0)
+    const status = own.signal !== null ? 'killed' : own.exit ? 'failed' : 'finished'
+    this.#launcher.concluded(conductOf(launches, status))
     if (own.signal !== null) job.stopped(own.signal as NodeJS.Signals)
     else if (own.exit) job.report(own.exit)
     if (own.signal !== null || own.exit) return [...exits, own]

@@ -40,14 +40,16 @@ export class SessionLaunch {
     envs,
     console: mode,
     onFailure,
-  }: LaunchOptions): Promise<RunResult> {
+  }: LaunchOptions): Promise<Omit<RunResult, 'runs'>> {
     const [job, [env = {}]] = [this.#job, envs]
     checkCommand(command, cwd, env)
     const isInLedger = env['RANKZERO_CAPTURE'] === '1'
     const console =
       mode === 'raw' ? null : new Console(mode, envs.length, await job.consoleDir(), job.cli, isInLedger)
     const [onExit, signals] = [this.#recorder(envs), job.signals()]
-    const stoppedFile = stoppedFileOf(env)
+    // A worker creates it when `should_stop()` returns true. The run's status cannot replace it: it lags,
+    // needs the aggregator, and knows neither the launch nor a rank without `init()`.
+    const stoppedFile = scratchFileOf(env, 'stopped')
     const envOf = (local: number): NodeJS.ProcessEnv => ({
       ...envs[local],
       RANKZERO_STOPPED_FILE: stoppedFile,
@@ -99,14 +101,10 @@ export class SessionLaunch {
   }
 }
 
-/**
- * The file that a worker creates when `should_stop()` returns true. The run's status cannot replace it: it
- * lags, needs the aggregator, and knows neither the launch nor a rank without `init()`.
- */
-function stoppedFileOf(env: NodeJS.ProcessEnv): string {
+export function scratchFileOf(env: NodeJS.ProcessEnv, extension: string): string {
   const shm = shmDir(env)
   // A container's /tmp is often read-only, and a disk may hang.
-  return join(isInMemory(shm) && existsSync(shm) ? shm : tmpdir(), `${randomUUID()}.stopped`)
+  return join(isInMemory(shm) && existsSync(shm) ? shm : tmpdir(), `${randomUUID()}.${extension}`)
 }
 
 function checkCommand(command: readonly string[], cwd: string, env: NodeJS.ProcessEnv): void {

@@ -1,8 +1,13 @@
 /** The options of `rankzero/launch`, and the JSON lines that it exchanges with `rankzero session`. */
+import type { BackendName } from '../../backend/index.ts'
 import type { ErrorCode } from '../../base/errors.ts'
 import type { Rate } from '../../config/kinds.ts'
 import type { SettingName, Settings } from '../../config/settings.ts'
 import type { KeyRef } from '../../config/values.ts'
+import type { FollowOptions, RunEvent } from '../../query/follow/events.ts'
+import type { FinalStatus } from '../../session/core-status.ts'
+
+export type { FinalStatus }
 
 /** Sessions have their own options for workers, and `keep` belongs to `artifacts gc`. */
 export const NON_SESSION_SETTINGS = [
@@ -37,6 +42,9 @@ type SettingOptions = {
     | undefined
 }
 
+/** One name, several with commas between them, or a list. */
+type Names<Name extends string> = Name | `${Name},${string}` | readonly Name[]
+
 /** The size of an attempt. */
 export interface World {
   /** Workers on all nodes. Defaults to that of the last attempt, or 1. */
@@ -51,7 +59,13 @@ export interface World {
  * Options of `openSession()`: those of `World`, those below, and the settings in docs/reference/settings.md,
  * except for secrets, `nproc`, `console`, `onFailure`, `forwardSignals`, `stopSignal` and `keep`.
  */
-export interface SessionOptions extends SettingOptions, World {
+export interface SessionOptions extends Omit<SettingOptions, 'backend' | 'take' | 'resume'>, World {
+  /** Where to send the runs, such as `'mlflow'` or `['mlflow', 'wandb']`. */
+  backend?: Names<BackendName> | undefined
+  /** The trackers whose calls to intercept. With `+`, that tracker gets them too. */
+  take?: Names<'wandb' | 'wandb+' | 'tensorboard' | 'tensorboard+' | 'comet'> | undefined
+  /** Whether to continue the newest run with `key`. Any other string names the run to continue. */
+  resume?: 'allow' | 'must' | 'never' | (string & {}) | undefined
   /** Aborts the opening, such as a wait for the key or the head node. */
   signal?: AbortSignal | undefined
   /** The number of this node. Node 0 is the head. */
@@ -96,6 +110,8 @@ export interface RunResult {
   failures: WorkerFailure[]
   /** `should_stop()` has returned true in a worker, or Ctrl-C or `end()` has stopped the workers. */
   stopped: boolean
+  /** The IDs of the runs that the workers have logged to, in the order of their first `init()`. */
+  runs: string[]
 }
 
 /** How a process ended. A `ChildProcess` has these fields. */
@@ -110,12 +126,58 @@ export interface ProcessExit {
   killed?: boolean | undefined
 }
 
-/** The result of `end()`, for the session's first run. */
-export interface SessionResult {
-  /** The run ID. If the script has resumed a run by its own key, the ID of that one. */
-  id: string
+/** Options of `session.follow()`. */
+export interface SessionFollowOptions extends FollowOptions {
+  /** Also follow the session's later runs, each from its start. It excludes `cursor`. */
+  allRuns?: boolean | undefined
+}
+
+/** An event of `session.follow()`. */
+export type SessionEvent = RunEvent & {
+  /** The ID of its run. */
+  run: string
+}
+
+/** What one destination of a run still lacks. */
+export interface Pending {
+  /** The backend, or `local` for the run directory. With no points and files, it lacks the run's end. */
+  backend: string
+  /** How many points it lacks; null if that is unknown. */
+  points: number | null
+  /** How many assets and artifact versions it lacks; null if that is unknown. */
+  files: number | null
+  /** Why it takes nothing, if that is known. */
+  fault: string | null
+}
+
+/** One run of a session. */
+export interface SessionRun {
+  /** The run ID. Null if the run could not be created yet, as on a full disk. */
+  id: string | null
   /** One of docs/reference/endings.md. Null on other nodes than the head, and if the run has not ended. */
-  status: 'finished' | 'failed' | 'killed' | 'preempted' | 'partial' | 'lost' | (string & {}) | null
+  status: FinalStatus | null
+  /** Its page at each tracker that has one, by backend. */
+  links: Record<string, string>
+  /** What `sync()` would deliver. Empty if everything has arrived. */
+  pending: Pending[]
+}
+
+/** The result of `end()` and `sync()`. */
+export interface SessionResult {
+  /** The ID of the first run. If the script has resumed a run by its own key, the ID of that one. */
+  id: string
+  /**
+   * The status of the whole job: the worst of its runs, without failures that a retry has repaired. Null on
+   * other nodes than the head, and if it depends on a run that has not ended.
+   */
+  status: FinalStatus | (string & {}) | null
+  /** All runs, in the order in which they began. */
+  runs: SessionRun[]
+}
+
+/** `job` is for a later `sync()`. A client only passes it back. */
+export interface EndReply extends SessionResult {
+  job: unknown
 }
 
 export interface OpenRequest {
@@ -123,6 +185,10 @@ export interface OpenRequest {
   /** Of the launcher. */
   command: string[]
   pid: number
+  /** How the client spells options, for errors. */
+  isSnakeCase?: boolean
+  /** The `job` of an ended session. Its pending data is delivered, and no run is opened. */
+  sync?: unknown
 }
 
 export interface RunRequest {
@@ -151,6 +217,8 @@ export interface Attempt {
   jobEnv: NodeJS.ProcessEnv
   /** The names of the variables that a worker cannot do without. */
   added: string[]
+  /** In the first reply: a file for `followRuns`, which the client opens and removes. */
+  runList?: string | undefined
 }
 
 export interface Refusal {

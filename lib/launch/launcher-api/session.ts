@@ -2,16 +2,18 @@
 /** The launcher's side of a session. The supervisor does the work, in a subprocess (launcher-workers.ts). */
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
+import { closeSync, openSync, rmSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import { messageOf, RankzeroError } from '../../base/errors.ts'
 import { refuseWindows, requireNode } from '../../base/platform.ts'
 import { ownCli } from '../../daemon/spawn.ts'
-import type { FollowOptions, RunEvent } from '../../query/follow/events.ts'
+import type { FollowOptions } from '../../query/follow/events.ts'
 import { rankEnv } from './session-env.ts'
 import type {
   Attempt,
+  EndReply,
   OpenRequest,
   ProcessExit,
   Refusal,
@@ -19,6 +21,8 @@ import type {
   RunOptions,
   RunResult,
   WorkerOptions,
+  SessionEvent,
+  SessionFollowOptions,
   SessionOptions,
   SessionResult,
   World,
@@ -56,10 +60,10 @@ export interface Session {
    */
   exited(rank: number, worker: ProcessExit): void
   /**
-   * Iterates over the events of the run `id` until it ends, which takes a call of `end()`.
-   * @param options The metrics, a cursor to continue after, and an abort signal.
+   * Iterates over the events of the run `id`, or of all runs, until they end. That takes a call of `end()`.
+   * @param options The runs and metrics, a cursor to continue after, and an abort signal.
    */
-  follow(options?: FollowOptions): AsyncGenerator<RunEvent, void>
+  follow(options?: SessionFollowOptions): AsyncGenerator<SessionEvent, void>
   /** Makes `should_stop()` return true on all ranks, until the next `run()` or `restart()`. */
   requestStop(): void
   /**
@@ -68,27 +72,46 @@ export interface Session {
    */
   restart(world?: World): Promise<void>
   /**
-   * Ends the run, waits for its delivery and frees the key. Call it after all workers have exited.
+   * Ends the runs, waits for their delivery and frees the key. Call it after all workers have exited.
    * @param outcome The job's `exitCode`, or the `signalCode` with which it was stopped. Defaults to the first
    *   failure of the last attempt.
    */
   end(outcome?: ProcessExit): Promise<SessionResult>
+  /**
+   * Delivers what the runs have left pending, as `rankzero sync` does, and returns the new result.
+   * @throws RankzeroError `USAGE` before `end()`.
+   */
+  sync(): Promise<SessionResult>
   /** Calls `end()`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void>
 }
 
-/** `openSession()`. Readers are a higher layer, so the entry point passes `follow`. */
+/** Readers are a higher layer, so the entry point passes them. */
+export interface Followers {
+  one(dir: string, options: FollowOptions): AsyncGenerator<SessionEvent, void>
+  all(runList: number, options: FollowOptions): AsyncGenerator<SessionEvent, void>
+}
+
+/** `openSession()`. */
 export async function startSession(
   { signal, ...options }: SessionOptions,
-  follow: (dir: string, options?: FollowOptions) => AsyncGenerator<RunEvent, void>,
+  followers: Followers,
 ): Promise<Session> {
   refuseWindows()
   requireNode('openSession()')
   signal?.throwIfAborted()
   const supervisor = startSupervisor()
-  const opening = supervisor.ask<Attempt>({ options, command: process.argv, pid: process.pid })
-  let attempt = await abortable(opening, signal, () => supervisor.close())
+  const open = { options, command: process.argv, pid: process.pid }
+  let attempt = await abortable(supervisor.ask<Attempt>(open), signal, () => supervisor.close())
   let ending: Promise<SessionResult> | undefined
+  let job: unknown
+  const resultOf = ({ job: newest, ...result }: EndReply): SessionResult => {
+    job = newest
+    if (result.id !== session.id)
+      Object.assign(session, { id: result.id, dir: resolve(session.dir, '..', result.id) })
+    return result
+  }
+  const followAll = allFollowerOf(attempt.runList, followers)
   let [isRunning, isUnused] = [false, true]
   const checkOpen = (mustBeIdle = false): void => {
     if (ending !== undefined) throw new RankzeroError('USAGE', 'the session has ended', 'open another one')
@@ -97,21 +120,10 @@ export async function startSession(
   const session: Session = {
     id: attempt.id,
     dir: attempt.dir,
-    async run(command, { cwd = '.', env = {}, signal: stop } = {}) {
+    async run(command, wanted = {}) {
       checkOpen(true)
-      stop?.throwIfAborted()
-      const entries = Object.entries(env).map(([name, value]) => [name, value ?? null] as const)
-      const request = { type: 'run', command, cwd: resolve(cwd), env: Object.fromEntries(entries) } as const
-      const dismiss = supervisor.forwardInterrupts()
       isRunning = true
-      try {
-        return await abortable(supervisor.ask<RunResult>(request), stop, () =>
-          supervisor.send({ type: 'stop' }),
-        )
-      } finally {
-        isRunning = false
-        dismiss()
-      }
+      return runWorkers(supervisor, command, wanted).finally(() => (isRunning = false))
     },
     env(rank, worker = {}) {
       checkOpen()
@@ -125,25 +137,53 @@ export async function startSession(
       )
     },
     exited: (rank, worker) => supervisor.send({ ...exitOf(worker), type: 'exited', rank }),
-    follow: (wanted) => follow(session.dir, wanted),
+    follow: (wanted = {}) => (wanted.allRuns ? followAll(wanted) : followers.one(session.dir, wanted)),
     requestStop: () => supervisor.send({ type: 'request-stop' }),
     async restart(world) {
       checkOpen(true)
       attempt = await supervisor.ask({ ...world, type: 'restart' })
     },
     end: (outcome = {}) =>
-      (ending ??= supervisor
-        .ask<SessionResult>({ ...exitOf(outcome), type: 'end', isUnused })
-        .then((result) => {
-          if (result.id !== session.id)
-            Object.assign(session, { id: result.id, dir: resolve(session.dir, '..', result.id) })
-          return result
-        })),
+      (ending ??= supervisor.ask<EndReply>({ ...exitOf(outcome), type: 'end', isUnused }).then(resultOf)),
+    async sync() {
+      if (ending === undefined)
+        throw new RankzeroError('USAGE', 'the session is still open', 'call end() first')
+      await ending
+      return resultOf(await startSupervisor().ask<EndReply>({ ...open, sync: job }))
+    },
     [Symbol.asyncDispose]: async () => {
       await session.end()
     },
   }
   return session
+}
+
+async function runWorkers(
+  supervisor: Supervisor,
+  command: readonly string[],
+  { cwd = '.', env = {}, signal }: RunOptions,
+): Promise<RunResult> {
+  signal?.throwIfAborted()
+  const entries = Object.entries(env).map(([name, value]) => [name, value ?? null] as const)
+  const request = { type: 'run', command, cwd: resolve(cwd), env: Object.fromEntries(entries) } as const
+  const dismiss = supervisor.forwardInterrupts()
+  const stop = (): void => supervisor.send({ type: 'stop' })
+  return abortable(supervisor.ask<RunResult>(request), signal, stop).finally(dismiss)
+}
+
+/** A session can be followed after its end, so its list stays open as long as it is reachable. */
+const openLists = new FinalizationRegistry<number>(closeSync)
+
+function allFollowerOf(path: string | undefined, followers: Followers): Session['follow'] {
+  const list = path === undefined ? undefined : { fd: openSync(path, 'r') }
+  if (path !== undefined) rmSync(path)
+  if (list !== undefined) openLists.register(list, list.fd)
+  return async function* (wanted = {}) {
+    if (list === undefined) {
+      throw new RankzeroError('USAGE', 'the session has no list of its runs', 'follow each with read()')
+    }
+    yield* followers.all(list.fd, wanted)
+  }
 }
 
 /** On an abort, calls `stop`, waits for the work to end, and rejects with the reason. */

@@ -9,7 +9,7 @@ import { DEFAULT_ROLE } from '../../record/index.ts'
 import { callAttach } from './call-attach.ts'
 import type { Part } from './core-part.ts'
 import type { DaemonPlace } from '../daemons.ts'
-import type { JobPlace, SuperviseOptions, Wanted } from '../options.ts'
+import type { JobPlace, RunBefore, SuperviseOptions, Wanted } from '../options.ts'
 import type { Continuation } from '../../record/run-state.ts'
 
 export const RESUME_MODES: readonly string[] = ['allow', 'must', 'never']
@@ -32,6 +32,8 @@ export interface Attached {
   lastStep: number | null
   continuation?: Continuation | undefined
   key: string | null
+  /** The key of a run that was found without one, as by its ID. */
+  storedKey?: string | null
   /** An aggregator holds the run already. */
   served: boolean
   /** With `run` null, the choice is left to init(). */
@@ -40,6 +42,8 @@ export interface Attached {
   labels?: { key: string; name?: string }
   /** When this job was admitted (ms), if the run's earlier jobs have started further runs. */
   stagesSince?: number
+  /** For a supervisor: what the run had before this job. */
+  before?: RunBefore
 }
 
 /** A line of its own, because scripts parse the one that names the run and its directory. */

@@ -4,7 +4,8 @@ import { closeSync, fstatSync, readFileSync } from 'node:fs'
 import { extname } from 'node:path'
 import { openPlain } from '../../base/files.ts'
 import { ASSET_BYTES_MAX } from '../../artifact/limits.ts'
-import { csvLine, delimiterOf, parseCsv, type Delimiter } from '../../record/csv.ts'
+import { csvLine, delimiterOf, parseCsv, QuotedText, type Delimiter } from '../../record/csv.ts'
+import { cleanNumbers, isGrouped, withoutBlankLines, withoutSpacing } from '../../record/csv-numbers.ts'
 import { decodeText } from '../../record/decode.ts'
 import { plain } from '../values/plain.ts'
 import type { TableSource } from '../types.ts'
@@ -15,7 +16,6 @@ interface Table { header: Columns; rows: unknown[][] }
 
 const DELIMITERS: Readonly<Record<string, Delimiter>> = { '.csv': ',', '.tsv': '\t' }
 
-const DECIMAL = /^([-+]?\d+(,\d+)?(e[-+]?\d+)?|nan|)$/i
 /** The delimiter is found in this much of a file. */
 const SAMPLE_CHARS = 1024 * 1024
 
@@ -75,7 +75,7 @@ function fromColumns(data: object, columns: Columns): Table {
   return { header, rows: (cells[0] ?? []).map((_, at) => cells.map((column) => column[at])) }
 }
 
-function readFile(path: string): string[][] {
+function readFile(path: string): unknown[][] {
   const delimiter = DELIMITERS[extname(path).toLowerCase()]
   const refusal = `'${path.slice(0, 200)}' is not a .csv or .tsv file of at most 2 GiB`
   if (delimiter === undefined) throw new Error(refusal)
@@ -86,19 +86,14 @@ function readFile(path: string): string[][] {
     const [hint = '', named] = /^sep=([,;\t])\r?\n/.exec(text) ?? []
     const found = named as Delimiter | undefined
       ?? (delimiter === ',' ? delimiterOf(`${text.slice(0, SAMPLE_CHARS)}\n`) : delimiter)
-    const rows = readCsv(text.slice(hint.length), found)
-    return found === ';' ? withDecimalPoints(rows) : rows
+    const rows = withoutBlankLines(readCsv(withoutSpacing(text.slice(hint.length), found), found))
+    const ambiguous = cleanNumbers(rows, found)
+    const isText = (cell: string, at: number): boolean => ambiguous.has(at) && isGrouped(cell)
+    if (ambiguous.size === 0) return rows
+    return rows.map((row) => row.map((cell, at) => isText(cell, at) ? new QuotedText(cell) : cell))
   } finally {
     closeSync(file)
   }
-}
-
-/** Semicolons go with decimal commas. A column of other text keeps its commas. */
-function withDecimalPoints(rows: string[][]): string[][] {
-  const isText = new Set(rows.slice(1).flatMap((row) =>
-    row.flatMap((cell, at) => DECIMAL.test(cell) ? [] : at)))
-  return rows.map((row) =>
-    row.map((cell, at) => isText.has(at) || !DECIMAL.test(cell) ? cell : cell.replace(',', '.')))
 }
 
 /** Refuses unbalanced quotes, because the file's rows would be stored split in the wrong places. */
@@ -112,7 +107,7 @@ function readCsv(text: string, delimiter: Delimiter): string[][] {
 
 /** A nested value becomes JSON, and a date ISO 8601. */
 function cellOf(value: unknown): unknown {
-  if (!isObject(value)) return value
+  if (!isObject(value) || value instanceof QuotedText) return value
   const text = jsonOf(value, [])
   return text.startsWith('"') || text === 'null' ? JSON.parse(text) : text
 }

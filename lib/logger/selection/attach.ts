@@ -34,6 +34,7 @@ export interface Attached {
   labels?: { key: string; name?: string } | undefined
   /** See `Attached` in launch/selection/attach.ts. */
   stagesSince?: number | undefined
+  storedKey?: string | null | undefined
 }
 
 export interface Request {
@@ -95,6 +96,7 @@ function attachedOf(answer: Answer | null, { where }: Request): Attached {
     continuation: answer?.continuation,
     labels: answer?.labels,
     stagesSince: answer?.stagesSince,
+    storedKey: answer?.storedKey,
   }
 }
 

@@ -8,31 +8,75 @@ import signal
 import subprocess
 import sys
 import threading
+import weakref
 from collections.abc import Generator, Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Literal, NamedTuple, Union
 
+from ._reader.follow import events_of
 from ._reader.frames import command_of
 from ._reader.process import start_command
 from .errors import RankzeroError
-from .reading import read_run
+from .reading import follow_options, read_run
 
-__all__ = ["RunResult", "Session", "SessionResult", "WorkerFailure", "open_session"]
+__all__ = ["Pending", "RunResult", "Session", "SessionResult", "SessionRun", "WorkerFailure", "open_session"]
+
+Backend = Literal[
+    "local", "jsonl", "tensorboard", "comet", "mlflow", "wandb", "otlp", "kafka", "s3", "webhook"
+]
+Tracker = Literal["wandb", "wandb+", "tensorboard", "tensorboard+", "comet"]
+Status = Literal["finished", "failed", "killed", "preempted", "partial", "lost"]
 
 ABORT_POLL_MS = 100
 FORWARD_INTERRUPTS = 'trap "kill -INT -$0; again=1" INT; while again=; read -r _; [ "$again" ]; do :; done'
 
 
-class SessionResult(NamedTuple):
-    """The result of `Session.end`, for the session's first run.
+class Pending(NamedTuple):
+    """What one destination of a run still lacks.
 
     Attributes:
-        id: The run ID. If the script has resumed a run by its own key, the ID of that one.
+        backend: The backend, or `local` for the run directory. With no points and files, it lacks the
+            run's end.
+        points: How many points it lacks; None if that is unknown.
+        files: How many assets and artifact versions it lacks; None if that is unknown.
+        fault: Why it takes nothing, if that is known.
+    """
+
+    backend: str
+    points: int | None
+    files: int | None
+    fault: str | None
+
+
+class SessionRun(NamedTuple):
+    """One run of a session.
+
+    Attributes:
+        id: The run ID. None if the run could not be created yet, as on a full disk.
         status: Such as `finished`. None on other nodes than the head, and if the run has not ended.
+        links: Its page at each tracker that has one, by backend.
+        pending: What `Session.sync` would deliver. Empty if everything has arrived.
+    """
+
+    id: str | None
+    status: Status | None
+    links: dict[str, str]
+    pending: list[Pending]
+
+
+class SessionResult(NamedTuple):
+    """The result of `Session.end` and `Session.sync`.
+
+    Attributes:
+        id: The ID of the first run. If the script has resumed a run by its own key, the ID of that one.
+        status: That of the whole job: the worst of its runs, without failures that a retry has repaired.
+            None on other nodes than the head, and if it depends on a run that has not ended.
+        runs: All runs, in the order in which they began.
     """
 
     id: str
-    status: Literal["finished", "failed", "killed", "preempted", "partial", "lost"] | str | None
+    status: Status | str | None
+    runs: list[SessionRun]
 
 
 class WorkerFailure(NamedTuple):
@@ -59,10 +103,12 @@ class RunResult(NamedTuple):
     Attributes:
         failures: In the order of their exits, without the workers that rankzero stopped.
         stopped: `should_stop()` has returned true in a worker, or a signal or `abort` has stopped them.
+        runs: The IDs of the runs that the workers have logged to, in the order of their first `init()`.
     """
 
     failures: list[WorkerFailure]
     stopped: bool
+    runs: list[str]
 
 
 def open_session(
@@ -75,7 +121,9 @@ def open_session(
     project: str | None = None,
     name: str | None = None,
     key: str | None = None,
-    resume: str | None = None,
+    resume: Literal["allow", "must", "never"] | str | None = None,
+    backend: Sequence[Backend] | str | None = None,
+    take: Sequence[Tracker] | str | None = None,
     abort: threading.Event | None = None,
     **options: Union[str, float, bool, Sequence[str], "os.PathLike[str]", None],
 ) -> "Session":
@@ -91,6 +139,8 @@ def open_session(
         name: The name of the run.
         key: The run key.
         resume: `allow`, `must`, `never` or a run.
+        backend: Where to send the runs. A string may have several names, with commas between them.
+        take: The trackers whose calls to intercept, in the same form.
         abort: Setting it ends a wait for the key or the head node.
         **options: The other settings of `rankzero run` in snake case, such as `on_hang`.
 
@@ -99,7 +149,7 @@ def open_session(
         InterruptedError: `abort` was set.
     """
     options.update(world_size=world_size, local_world_size=local_world_size, nodes=nodes, node_rank=node_rank)
-    options.update(head=head, project=project, name=name, key=key, resume=resume)
+    options.update(head=head, project=project, name=name, key=key, resume=resume, backend=backend, take=take)
     return Session(options, abort)
 
 
@@ -117,24 +167,35 @@ class Session:
         self._pid = os.getpid()
         self._is_running = False
         self._is_unused = True
+        self._opening = {"options": _in_camel_case(options), "command": [sys.executable, *sys.argv]}
+        self._job: Any = None
+        self._attempt = self._start(abort)
+        self.id: str = self._attempt["id"]
+        self.dir: str = self._attempt["dir"]
+        self._run_list: int | None = None
+        if path := self._attempt.get("runList"):
+            self._run_list = os.open(path, os.O_RDONLY)
+            os.unlink(path)
+            weakref.finalize(self, os.close, self._run_list)
+
+    def _start(self, abort: threading.Event | None, **request: Any) -> Any:
+        """Starts a supervisor, and returns its first reply."""
         cli = command_of("open a session")
         ours, theirs = os.pipe()
         self._replies = os.fdopen(ours, "rb")
         try:
             # Detached, so that it outlives a killed launcher.
-            self._process = start_command([*cli, "session", str(theirs)], None, replies=theirs)
+            self._process = start_command([*cli, "session", str(theirs)], None, theirs, has_stdout=False)
         finally:
             os.close(theirs)
         try:
-            self._send(options=_in_camel_case(options), command=[sys.executable, *sys.argv], pid=self._pid)
+            self._send(**self._opening, **request, pid=self._pid, isSnakeCase=True)
             if not self._awaits_reply(abort):
                 raise InterruptedError("opening the session was aborted")
-            self._attempt = self._reply()
+            return self._reply()
         except BaseException:
             self._close()
             raise
-        self.id: str = self._attempt["id"]
-        self.dir: str = self._attempt["dir"]
 
     def run(
         self,
@@ -167,9 +228,8 @@ class Session:
                 self._stop_workers()
                 forwarder.kill()
         fields = ("rank", "pid", "exitCode", "signalCode", "exception")
-        return RunResult(
-            [WorkerFailure(*map(one.get, fields)) for one in reply["failures"]], reply["stopped"]
-        )
+        failures = [WorkerFailure(*map(one.get, fields)) for one in reply["failures"]]
+        return RunResult(failures, reply["stopped"], reply["runs"])
 
     def variables(
         self, rank: int | None = None, local_rank: int | None = None, rendezvous: str | None = None
@@ -226,17 +286,27 @@ class Session:
         self._send(type="exited", rank=rank, pid=pid, killed=killed, **_exit_of(returncode))
 
     def follow(
-        self, metrics: str | Iterable[str] | None = None, cursor: str | None = None
+        self, metrics: str | Iterable[str] | None = None, cursor: str | None = None, all_runs: bool = False
     ) -> Generator[dict[str, Any], None, None]:
-        """Yields the events of the run `id` until it ends, which takes a call of `end`.
+        """Yields the events of the run `id`, or of all runs, until they end. That takes a call of `end`.
 
-        `run` blocks, so iterate in another thread.
+        Each event has the ID of its run in `run`. `Session.run` blocks, so iterate in another thread.
 
         Args:
             metrics: A name, a glob, or several of them. Defaults to all but `sys/*`.
             cursor: The `cursor` of the event to continue after.
+            all_runs: Also follow the session's later runs, each from its start. It excludes `cursor`.
         """
-        return read_run(self.dir, None).follow(metrics, cursor)
+        if not all_runs:
+            reader = read_run(self.dir, None)
+            return ({**event, "run": reader.id} for event in reader.follow(metrics, cursor))
+        if self._run_list is None:
+            raise RankzeroError("USAGE", "the session has no list of its runs", "Follow each with read().")
+        return self._follow_all(follow_options(metrics, cursor), self._run_list)
+
+    def _follow_all(self, options: list[str], run_list: int) -> Generator[dict[str, Any], None, None]:
+        # As a method, the generator keeps the session alive, and with it the descriptor.
+        yield from events_of([*options, "--run-list=%d" % run_list], run_list)
 
     def request_stop(self) -> None:
         """Makes `should_stop()` return true on all ranks, until the next `run` or `restart`.
@@ -267,7 +337,7 @@ class Session:
         )
 
     def end(self, returncode: int | None = None) -> SessionResult:
-        """Ends the run, waits for its delivery and frees the key. A second call returns the same result.
+        """Ends the runs, waits for their delivery and frees the key. A second call returns the same result.
 
         Args:
             returncode: That of the job, as in `exited`. Defaults to the first failure of the last attempt.
@@ -279,11 +349,32 @@ class Session:
                     reply = self._ask(type="end", isUnused=self._is_unused, **outcome)
                 finally:
                     self._close()
-                self._result = SessionResult(reply["id"], reply["status"])
-                if reply["id"] != self.id:
-                    self.id = reply["id"]
-                    self.dir = os.path.join(os.path.dirname(self.dir), reply["id"])
+                self._result = self._result_of(reply)
             return self._result
+
+    def sync(self) -> SessionResult:
+        """Delivers what the runs have left pending, as `rankzero sync` does, and returns the new result.
+
+        Raises:
+            RankzeroError: `USAGE` before `end`.
+        """
+        with self._lock:
+            if self._result is None:
+                raise RankzeroError("USAGE", "the session is still open", "Call end() first.")
+            reply = self._start(None, sync=self._job)
+            self._close()
+            return self._result_of(reply)
+
+    def _result_of(self, reply: dict[str, Any]) -> SessionResult:
+        self._job = reply["job"]
+        if reply["id"] != self.id:
+            self.id = reply["id"]
+            self.dir = os.path.join(os.path.dirname(self.dir), reply["id"])
+        runs = [
+            SessionRun(run["id"], run["status"], run["links"], [Pending(**one) for one in run["pending"]])
+            for run in reply["runs"]
+        ]
+        return SessionResult(reply["id"], reply["status"], runs)
 
     def __enter__(self) -> "Session":
         return self

@@ -77,7 +77,8 @@ class _Checkpoints(LightningCheckpoints, Callback):  # type: ignore[misc]
 
     def on_train_start(self, trainer: Any, pl_module: Any) -> None:
         self._logger._choose_run(True, self.loaded, pl_module)
-        self.run()._set_interrupted(False)
+        # Under ddp_spawn and ddp_fork, Lightning calls no exception hook in the ranks.
+        self.run()._set_interrupted(lambda: bool(trainer.received_sigterm))
         if self.loaded is not None:
             begin_training(self.run(), None, self.loaded)
 
@@ -86,13 +87,18 @@ class _Checkpoints(LightningCheckpoints, Callback):  # type: ignore[misc]
         if self._logger._run is not None:
             check_monitors(self._logger._run, trainer)
 
-    on_validation_end = on_train_epoch_end = on_train_end = _check_monitors
+    on_validation_end = on_train_epoch_end = _check_monitors
+
+    def on_train_end(self, trainer: Any, pl_module: Any) -> None:
+        self._check_monitors(trainer, pl_module)
+        if self._logger._run is not None:
+            self._logger._run._set_interrupted(lambda: False)
 
     def on_exception(self, trainer: Any, pl_module: Any, exception: BaseException) -> None:
         # Under DDP, a rank that got no signal itself raises the exception too.
         is_sigterm = trainer.received_sigterm or type(exception).__name__ == "SIGTERMException"
-        if is_sigterm and trainer.state.fn == "fit" and self._logger._run is not None:
-            self._logger._run._set_interrupted(True)
+        if trainer.state.fn == "fit" and self._logger._run is not None:
+            self._logger._run._set_interrupted(lambda: is_sigterm)
 
 
 class RankzeroLogger(Logger):  # type: ignore[misc]

@@ -18,13 +18,16 @@ from mlflow.store.entities.paged_list import PagedList
 from mlflow.store.tracking.abstract_store import AbstractStore
 from mlflow.utils.search_utils import SearchUtils
 
+from ._compat.destinations import add_choices
 from ._compat.mlflow.experiments import Experiments, now
 from ._compat.mlflow.models import Models, score_model
-from ._compat.mlflow.record import Record, all_records, lock, record_of
+from ._compat.mlflow.opt_outs import opt_outs
+from ._compat.mlflow.record import NAME_TAG, NOTE_TAG, Record, all_records, lock, record_of, redacted_name
+from ._compat.mlflow.redaction import redacted
 from ._compat.mlflow.runs import DEFAULT, Snapshot, blank_info, experiment_id_of, history_of, host_of
 from ._compat.mlflow.sharing import pool_options
 from ._compat.mlflow.unsupported import complete, not_found
-from ._compat.mlflow.writer import NAME_TAG, Host, Writer
+from ._compat.mlflow.writer import Host, Writer
 from ._compat.shims import say_once
 from ._logger import current, start
 from ._logger.child import ChildRun
@@ -32,7 +35,6 @@ from ._logger.purpose import opening_for
 from ._logger.settling import settle
 from .errors import RankzeroError
 
-NOTE_TAG = "mlflow.note.content"
 PARENT_TAG = "mlflow.parentRunId"
 RUN_ID = re.compile(r"\d{8}-\d{6}-\w+")
 
@@ -73,14 +75,15 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
             if host is None or not is_part:
                 # MLflow may end a run several times and go on with it, so only the next one ends it for good.
                 current.end()
-                with opening_for("drop-in", is_lazy=True):
+                with opening_for("drop-in", is_lazy=True, choices=opt_outs()):
                     host = self._start(experiment_id, name, given.get(NOTE_TAG))
+                add_choices(host.run, "mlflow", opt_outs())
             key, prefix = host.id, ""
             if is_part or host.is_parents:
                 nth = host.number("run")
                 key = "%s-%d" % (host.id, nth)
                 outer = "" if parent is None else parent.prefix
-                prefix = host.unique("prefix", outer + (name or "run %d" % nth)) + "/"
+                prefix = host.unique("prefix", outer + (redacted_name(name) or "run %d" % nth)) + "/"
             writer = self._writers[key] = Writer(record_of(key), host, prefix)
             writer.is_running = True
             self._created.add(key)
@@ -220,6 +223,8 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
     def _set_tags(self, record: Record, tags: dict[str, str]) -> None:
         """Tagging a run that has ended starts no rankzero run."""
         writer = self._writers.get(record.id)
+        # One request, whose answers the writes find.
+        redacted({key: str(text) for key, text in tags.items() if key.startswith("mlflow.")})
         for key, text in tags.items():
             if writer is not None and writer.host.is_open():
                 writer.set_tag(key, str(text))
@@ -271,7 +276,7 @@ class Store(Models, Experiments, AbstractStore):  # type: ignore[misc]
         if host.id in record.prefixes or host.id == run_id:
             prefix = record.prefixes.get(host.id, "")
         elif is_shared or host.id == host_of(run_id):
-            prefix = host.unique("prefix", info["run_name"] or run_id) + "/"
+            prefix = host.unique("prefix", redacted_name(info["run_name"]) or run_id) + "/"
         if host.id != host_of(run_id):
             say_once("mlflow", run_id, "that run has ended, so new data is logged to run %s" % host.id)
         if writer is None:

@@ -36,9 +36,10 @@ ASSETS_SHOWN_MAX = 1000
 RUNS_PER_COMMAND = 200
 """Even the longest paths of this many runs fit into the 1 MB of arguments that macOS allows."""
 
-OF_A_RUN = ("run", "state", "status", "project", "name", "group", "ranks", "startedAt", "durationMs")
+OF_A_RUN = ("run", "state", "status", "project", "name", "group", "ranks", "startedAt", "durationMs",
+            "key", "user")
 
-COLUMNS_SHOWN = ("run", "state", "project", "name", "group", "ranks", "points", "last values")
+COLUMNS_SHOWN = ("run", "state", "project", "name", "key", "group", "ranks", "points", "last values")
 """In a notebook."""
 
 
@@ -110,6 +111,27 @@ class RunReader:
         """The name of the run, or None if it has none."""
         name: str = self.status["name"]
         return None if name in ("", self.id) else name
+
+    @property
+    def key(self) -> str | None:
+        """The run key, or None if the run was given none."""
+        key: str = self.status["key"]
+        return None if key in ("", self.id) else key
+
+    @property
+    def user(self) -> str | None:
+        """The login name of who started the run, or None if it was not recorded."""
+        return self.status.get("user")
+
+    @property
+    def launches(self) -> list[dict[str, Any]]:
+        """Each start of the run's ranks, oldest first.
+
+        A dict with `role`, `launch`, `ranks`, `startedAt`, `firstStep`, `ending`, `config`, `command`,
+        `commit`, `patch`, `user` and `changes`. Each change has `kind` and `name`, and `from` and `to` if
+        there are such values.
+        """
+        return list(ask_json(["--what", "launches", "--", self.dir])["launches"])
 
     @property
     def archived(self) -> bool:
@@ -214,8 +236,7 @@ class RunReader:
         Raises:
             RankzeroError: `DAMAGED` if the history up to the cursor was lost.
         """
-        after = [] if cursor is None else ["--cursor=%s" % cursor]
-        return events_of([*_options(metrics), *after, "--", self.dir])
+        return events_of([*follow_options(metrics, cursor), "--", self.dir])
 
     def texts(self, rank: int | None = None, role: str | None = None) -> Table:
         """Returns the logged lines of text in order of arrival. The column `time` is when they were logged.
@@ -372,9 +393,9 @@ class Runs(list[RunReader]):
         """Returns a `pandas.DataFrame` with one row per run.
 
         The columns are `run`, `state`, `status`, `project`, `name`, `group`, `ranks`, `startedAt` (Unix time
-        in ms) and `durationMs`, then hyperparameters (`params.lr`), last values (`metrics.loss`), best values
-        (`best.loss`) and values assigned to `run.summary` (`summary.test/acc`). Nested values are flattened
-        (`params.optimizer.lr`); lists and whole mappings are JSON text.
+        in ms), `durationMs`, `key` and `user`, then hyperparameters (`params.lr`), last values
+        (`metrics.loss`), best values (`best.loss`) and values assigned to `run.summary` (`summary.test/acc`).
+        Nested values are flattened (`params.optimizer.lr`); lists and whole mappings are JSON text.
         """
         return library("pandas").DataFrame(list(map(_facts, self._summaries)))
 
@@ -455,6 +476,10 @@ def _options(metric: Metrics | None) -> list[str]:
     # Without any it would be all; no metric has an empty name.
     metrics = [metric] if isinstance(metric, str) else list(metric) or [""]
     return ["--metric=%s" % as_native(each) for each in metrics]
+
+
+def follow_options(metrics: Metrics | None, cursor: str | None) -> list[str]:
+    return _options(metrics) + ([] if cursor is None else ["--cursor=%s" % cursor])
 
 
 def read_run(run: Path, dir: Path | None, wait: bool = False) -> RunReader:

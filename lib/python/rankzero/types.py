@@ -28,18 +28,19 @@ class Run:
         rank: The rank of this process within its role. With `rank="auto"`, it is always 0.
         world_size: The number of ranks in the role. With `rank="auto"`, it is always 1.
         role: The role of this process, or `default`.
+        key: The key that this run was given, or None. Every node has it at once, as for a checkpoint.
         resumed: Whether this process continues a run that existed before its launch.
         last_step: The highest step that the script had logged in this role before this launch, or None. It is
             the same on all ranks, and can be later than the last checkpoint.
         local_rank: The rank within this node.
         node: The host name.
     """
-
     rank: int
     world_size: int
     local_rank: int
     node: str
     role: str = "default"
+    key: Optional[str] = None
     resumed: bool = False
     last_step: Optional[int] = None
 
@@ -374,8 +375,8 @@ class Run:
         """
         raise NotImplementedError
 
-    def _define_default(self, metric: str, reduce: str) -> None:
-        """Sets an integration's reduction for an exact name. Any reduction from `define()` overrides it."""
+    def _declare(self, metric: str, **fields: Any) -> None:
+        """Writes the fields of a `define` record that only integrations have."""
 
     def state_dict(self) -> Dict[str, str]:
         """Returns the current moment of the run, to save in a checkpoint.
@@ -464,7 +465,7 @@ class Run:
     def _refuse(self, cause: str, values: Mapping[str, Any]) -> None:
         """Counts and reports values that a drop-in does not store. `cause` is one of `refusals.CAUSES`."""
 
-    def _set_interrupted(self, is_interrupted: bool) -> None:
+    def _set_interrupted(self, is_interrupted: Callable[[], bool]) -> None:
         """Whether SIGTERM has stopped the training, in a framework that then exits with 0."""
 
     def _stop_flag(self) -> Optional[StopFlag]:

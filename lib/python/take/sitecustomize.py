@@ -30,6 +30,7 @@ INTEGRATIONS = (
     "lightning.pytorch.loggers.{}",
     "pytorch_lightning.loggers.{}",
 )
+TRAINERS = ("lightning.pytorch.trainer.trainer", "pytorch_lightning.trainer.trainer")
 REPORTED = set()
 
 
@@ -150,6 +151,19 @@ def watch_integrations(tracker):
         load_aliased("_diagnosis.imports").when_imported(name.format(tracker), hook)
 
 
+def watch_lightning(trackers):
+    def hook(module):
+        try:
+            from rankzero._compat.lightning import hooks
+
+            hooks.install(trackers, module)
+        except Exception as error:
+            report("logging from all of Lightning's ranks", error)
+
+    for name in TRAINERS:
+        load_aliased("_diagnosis.imports").when_imported(name, hook)
+
+
 def go_on():
     """Python imports only the first sitecustomize that it finds: the next one has its turn, too."""
     sys.path[:] = [path for path in sys.path if os.path.abspath(path) != HERE]
@@ -178,8 +192,11 @@ def install():
             vars(sys)["_rankzero_tell_supervisor"] = tell_supervisor
     if is_first:
         try:
-            for tracker in {each.rstrip("+") for each in taken}.intersection(INTEGRATED):
+            trackers = {each.rstrip("+") for each in taken}
+            for tracker in trackers.intersection(INTEGRATED):
                 watch_integrations(tracker)
+            if trackers:
+                watch_lightning(trackers)
             load_aliased("_diagnosis.boot").boot(report)
         except Exception as error:
             sys.modules.pop(ALIAS + "._diagnosis.start", None)

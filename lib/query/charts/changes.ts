@@ -3,8 +3,8 @@
  *
  * A row depends on its records, on which processes are accepted and in which launch, on the limits that
  * rewinds set, and on the metric's view. `marksOf` records these inputs, and `changesSince` compares them,
- * so no event has to be tracked and an old rewind costs nothing. `merge=` needs no mark, because a rule only
- * applies to later records. Sealing is not a change.
+ * so no event has to be tracked and an old rewind costs nothing. `merge=` needs a mark only if a rule
+ * applies to earlier records. Sealing is not a change.
  */
 import type { Ledger } from '../../ledger/index.ts'
 import { ranksLogging } from '../../state/rows/expected.ts'
@@ -283,6 +283,7 @@ function familyMark(family: Family): FamilyMark {
 }
 
 function viewKey({ metrics }: History, metric: Metric): string | undefined {
-  const view = metrics.viewOf(metric)
+  const [view, revision] = [metrics.viewOf(metric), metrics.merges.revisionOf(metric)]
+  if (revision > 0) return JSON.stringify([view, revision])
   return view === 'mean' ? undefined : JSON.stringify(view)
 }

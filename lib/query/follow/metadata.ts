@@ -14,8 +14,7 @@ const byName = (params: ParamStatus[]): Record<string, unknown> =>
 
 export const configOf = (state: State): Record<string, unknown> => byName(state.params())
 
-export const summaryOf = (state: State): Record<string, unknown> =>
-  byName(state.runMetadata.view(state.timeline).summary)
+export const summaryOf = (state: State): Record<string, unknown> => byName(state.summary())
 
 /** Reads each asset record once, and none while the run has no new file. */
 export class FileFeed {

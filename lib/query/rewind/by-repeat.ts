@@ -35,8 +35,14 @@ export function* cutRetrainedTails(scope: Scope, launch: Launch): Generator<void
   }
 }
 
-/** Other ranks follow such a call by going back without one. */
 const hasCalled = ({ turns }: Member): boolean => turns.some(({ step }) => step !== null)
+
+/** Whether a process that began this pass without a call was following the call of another rank. */
+function isFollowing(member: Member, pass: number): boolean {
+  const { members } = launchOf(member)
+  if (!hasCalled(member)) return members.some(hasCalled)
+  return members.some(({ turns }) => (turns[pass - 1]?.step ?? null) !== null)
+}
 
 /** Steps that start again in each epoch say nothing about the order of their values. */
 function hasRestarted(stretches: readonly Stretch[]): boolean {
@@ -49,7 +55,7 @@ function hasRestarted(stretches: readonly Stretch[]): boolean {
       const hasTurned = member.turns[pass - 1]?.step === null && secondStepOf(one) < Infinity
       const isBack = hasTurned && first < (tops.get(member) ?? -1)
       tops.set(member, steps.top)
-      return isBack && (hasCalled(member) || !launchOf(member).members.some(hasCalled))
+      return isBack && !isFollowing(member, pass)
     })
 }
 

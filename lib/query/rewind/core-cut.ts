@@ -57,14 +57,19 @@ export function namesOf({ families }: { families: readonly Family[] }): string {
   return metrics.length === 1 ? name : `${name} and ${metrics.length - 1} more`
 }
 
-/** The steps above `kept` and up to `had` that a rewind discards. `rewind` has its new cut. */
+/**
+ * The steps above `kept` and up to `had` that a rewind discards. `rewind` has its new cut.
+ * @param isNews Whether to omit what a rewind that it replaces had discarded before.
+ */
 export function* discardedSteps(
   { state, earlier }: Scope,
   rewind: Rewind,
+  isNews = false,
 ): Generator<{ family: Family; stretch: Stretch; kept: number; had: number }> {
   const { role } = rewind.launch
   const others = inForce([...earlier, rewind]).slice(0, -1)
-  const [before, after] = [cutsAfter(state, role, others), cutsAfter(state, role, [...others, rewind])]
+  const before = cutsAfter(state, role, isNews ? inForce(earlier) : others)
+  const after = cutsAfter(state, role, [...others, rewind])
   for (const [family, cuts] of after) {
     const old = before.get(family) ?? null
     for (const stretch of affected(family, old, cuts)) {
@@ -79,10 +84,11 @@ export function* discardedSteps(
 export function discardedBy(scope: Scope, rewind: Rewind): Pick<Cut, 'points' | 'line'> {
   const ranges = new Map<Family, [first: number, last: number]>()
   let points = 0
-  for (const { family, stretch, kept, had } of discardedSteps(scope, rewind)) {
+  for (const { family, stretch, kept, had } of discardedSteps(scope, rewind))
+    points += family.metrics.length * stretch.steps.countBetween(kept, had)
+  for (const { family, stretch, kept, had } of discardedSteps(scope, rewind, true)) {
     const [first, last] = ranges.get(family) ?? [Infinity, -1]
     ranges.set(family, [Math.min(first, stretch.steps.ceiling(kept + 1)), Math.max(last, had)])
-    points += family.metrics.length * stretch.steps.countBetween(kept, had)
   }
   const byRange = [
     ...Map.groupBy(ranges, ([, [first, last]]) =>

@@ -16,6 +16,7 @@ import { openToRead } from '../index.ts'
 import { newState } from '../reading.ts'
 import { restoreReadState } from '../restore.ts'
 import { applyMissingCuts } from '../rewind/index.ts'
+import { launchRecordsOf } from './launch-history.ts'
 import { statusOf, type OutboxView } from './status.ts'
 
 /** Of a session whose first note has not come yet. */
@@ -43,6 +44,12 @@ export class LedgerStatus {
     } finally {
       ledger.close()
     }
+  }
+
+  /** Every launch with its config and provenance, of which a status has only the changes. */
+  launches(): ReturnType<typeof launchRecordsOf> {
+    this.read()
+    return launchRecordsOf(this.#state)
   }
 
   #apply(ledger: Ledger): void {

@@ -22,7 +22,8 @@ import { totalOf } from '../../state/accounting/books.ts'
 import type { Standing } from '../../state/accounting/delivered.ts'
 import { confirmedOf, sideStreamOf } from '../../state/accounting/delivered.ts'
 import type { State } from '../../state/index.ts'
-import { largestWorldSize, launchViews } from '../../state/membership/launch-views.ts'
+import { ownFindings } from '../../state/membership/withdrawn.ts'
+import { largestWorldSize, rewindViews } from '../../state/membership/launch-views.ts'
 import { continuationsOf } from '../../state/rewinds/continuations.ts'
 import { isInherited } from '../../state/membership/members.ts'
 import { mainTest, outcomeOf, roleViews, type Outcome } from '../../state/outcome.ts'
@@ -36,6 +37,9 @@ import { damagesOf } from './damages.ts'
 import { gapsOf } from './gaps.ts'
 import { goodputField } from './goodput.ts'
 import { omissionsAt, pendingPoints } from './omissions.ts'
+import type { CountsOf } from '../../record/index.ts'
+import { unsupportedBy } from './unsupported.ts'
+import { launchFields } from './launch-history.ts'
 import { replacementsOf } from './replacements.ts'
 import { versionBooksOf } from '../streams/version-reader.ts'
 import { gapsBetween, type Lifetime } from '../../record/duration.ts'
@@ -108,7 +112,8 @@ function checksOffOf(state: State, newest: Origin | undefined): Pick<RunStatus, 
 export function statusOf(state: State, context: StatusContext, now: number): RunStatus {
   const { run, dir, term, endedAt, fault, agents, session, signs = 0 } = context
   const beside = state.runMetadata.view(state.timeline)
-  const { group, notes, tags, others, summary, assets, counts, unlogged } = beside
+  const { group, notes, tags, others, assets, counts, unlogged } = beside
+  const summary = state.summary()
   const artifacts = state.artifacts.view()
   const artifactProblems = state.artifacts.problems()
   const damages = damagesOf(state, ledgerPath(dir))
@@ -132,7 +137,8 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     reason: session.reason, fault: fault || null, ...session.aliases?.[0] && { aliases: session.aliases },
     ...damages.length === 0 ? {} : { damages }, ranks: largestWorldSize(state.roster, state.timeline),
     ledger: { entries: state.pos, ...identityOf(ledgerPath(dir)) }, ...dropInField(state),
-    ...launchViews(state.timeline), ...continuationsOf(state), ...stageOf(state), ...historyFields(state),
+    ...launchFields(state), ...rewindViews(state.timeline), ...inPlaceField(state),
+    ...continuationsOf(state), ...stageOf(state), ...historyFields(state),
     ...roles.length > 0 && { roles }, ...forkOf(state), ...session.choices && ownCometKey(run, session.key),
     ...times, ...queuedField(lifetimes, times.trial?.endedAt ?? times.endedAt), updatedAt: now,
     ...goodputField(state, workers, { startedAt, endedAt: times.trial?.endedAt ?? times.endedAt }),
@@ -164,15 +170,22 @@ export function statusOf(state: State, context: StatusContext, now: number): Run
     denied: context.denied,
     backends: [
       { name: 'local', state: session.state, pending: total.pending + total.open },
-      ...context.outboxes.map((view) => {
-        const [stream, all] = mainStreamOf(view.name, state, total)
-        const versions = versionsOf(state, view)
-        const sideStreamsEnded = view.sideStreamsEnded && (versions?.pending ?? 0) === 0
-        const row = backendRow({ ...view, sideStreamsEnded }, state.standing(stream), all, session.state)
-        const omissions = omissionsAt(state.standings, view.name)
-        return { ...row, ...versions !== undefined && { versions }, ...omissions.length > 0 && { omissions } }
-      }),
+      ...context.outboxes.map((view) => backendStatus(view, state, total, counts, session.state)),
     ],
+  }
+}
+
+function backendStatus(
+  view: OutboxView, state: State, total: BooksStatus, counts: readonly CountsOf[], sessionState: string,
+): BackendStatus {
+  const [stream, all] = mainStreamOf(view.name, state, total)
+  const versions = versionsOf(state, view)
+  const sideStreamsEnded = view.sideStreamsEnded && (versions?.pending ?? 0) === 0
+  const row = backendRow({ ...view, sideStreamsEnded }, state.standing(stream), all, sessionState)
+  const omissions = omissionsAt(state.standings, view.name)
+  return {
+    ...row, ...versions !== undefined && { versions }, ...omissions.length > 0 && { omissions },
+    ...unsupportedBy(view.name, state, counts),
   }
 }
 
@@ -192,6 +205,11 @@ function historyFields(
     ...unmatchedCounts > 0 && { unmatchedCounts },
     ...rowWarnings.length > 0 && { rowWarnings },
   }
+}
+
+function inPlaceField({ events }: State): Pick<RunStatus, 'inPlaceOf'> {
+  const run = events.find(({ event }) => event['type'] === 'in-place-of')?.event['run']
+  return typeof run === 'string' ? { inPlaceOf: run } : {}
 }
 
 function omittedField({ archives: { all } }: State): Pick<RunStatus, 'omitted'> {
@@ -277,7 +295,7 @@ function assetsOf(assets: OutboxView['assets']): Pick<BackendStatus, 'assets'> {
 
 function failuresOf(state: State, { failed, status }: Outcome, workers: readonly MemberView[]): Failure[] {
   const main = state.roster.mainRoles().map(({ name }) => name)
-  return withCulprits(failed, state.findings.list(), (found) => {
+  return withCulprits(failed, ownFindings(state), (found) => {
     // A probe does not know what its process has logged.
     const own = workers.findLast(({ rank, origin }) =>
       rank === found.rank && origin.pid === found.pid && origin.node === found.host)
@@ -309,7 +327,9 @@ const processOf = (role: string, { node, pid, procStart }: Origin): ProcessStatu
 /** Both lists are in the order of joining, but only `books` has the processes that a fork has inherited. */
 function memberRows(workers: MemberView[], books: InstanceBooks[], now: number): MemberStatus[] {
   const own = books.filter(({ inherited }) => inherited !== true)
-  return workers.map((view, at) => memberRow(view, own[at], now))
+  // The agent's report of a late exit status is no process.
+  const isReport = ({ origin, open }: MemberView): boolean => origin.standby === true && open === null
+  return workers.flatMap((view, at) => isReport(view) && view.ended ? [] : memberRow(view, own[at], now))
 }
 
 function memberRow(view: MemberView, book: InstanceBooks | undefined, now: number): MemberStatus {
@@ -329,5 +349,5 @@ function memberRow(view: MemberView, book: InstanceBooks | undefined, now: numbe
 }
 
 /** Diagnoses and alerts, oldest first. */
-export const findingsOf = ({ findings, alerts }: State): NonNullable<RunStatus['findings']> =>
-  [...findings.list(), ...alerts.list()].sort((a, b) => a.at - b.at)
+export const findingsOf = (state: State): NonNullable<RunStatus['findings']> =>
+  [...ownFindings(state), ...state.alerts.list()].sort((a, b) => a.at - b.at)

@@ -21,10 +21,12 @@ export class AbandonedRows {
   /** The last one, by series and step. */
   readonly #amendments = new Map<string, Map<number, Amendment>>()
   readonly #rewinds = new Map<string, StreamRewind[]>()
+  #lastSeen = 0
 
   /** Show it all rows and rewinds first, in order. */
   see(streamed: SeriesRow): void {
     const { n, amends, isRepeat, label, row } = streamed
+    this.#lastSeen = n
     if (!amends || isRepeat) return
     const steps = this.#amendments.get(seriesName(streamed)) ?? new Map<number, Amendment>()
     this.#amendments.set(seriesName(streamed), steps)
@@ -36,7 +38,10 @@ export class AbandonedRows {
   }
 
   /** An abandoned row keeps its number and its points, which the books count, but has no value. */
-  filter(streamed: SeriesRow): SeriesRow {
+  filter(read: SeriesRow): SeriesRow {
+    // What it amends is omitted, so it is the first that the backend gets of its step.
+    const streamed =
+      read.amends && !read.isRepeat && read.n <= this.#lastSeen ? { ...read, amends: false } : read
     if (!this.#isAbandoned(streamed)) return streamed
     const empty = { value: null, min: null, max: null, std: null, count: 0, nan: 0, inf: 0, expected: 0 }
     return { ...streamed, row: { ...streamed.row, ...empty }, ranks: [] }

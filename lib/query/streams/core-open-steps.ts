@@ -1,10 +1,11 @@
 /**
  * When the counts of one name at one step are whole, so that they can be sent as one. Pure.
  *
- * In: who logs which step, and when, in ledger order. Out: the steps that are due, each once, ascending as
+ * In: who logs which step, and when, in ledger order. Out: the steps that are due, once a pass, ascending as
  * far as they come so. Invariants: it follows from the ledger alone, so a restart decides the same; a rank is
  * done with a step when it has logged two later ones, or has ended: what it logs now may be said again.
- * A `passed` note releases steps earlier.
+ * A `passed` note releases steps earlier. A rank that returns to a step that was due begins a new pass, in
+ * which that step and the later ones are due again.
  */
 import { JOIN_TIMEOUT_MS } from '../../base/limits.ts'
 import type { Rank } from '../../state/model.ts'
@@ -15,17 +16,25 @@ export interface SavedOpenSteps {
   firstAt: number
   closed: Run[]
   open: number[]
-  ranks: { rank: number; last: number; before: number }[]
+  ranks: (Omit<Progress, 'rank'> & { rank: number })[]
   done: number
+  pass: Pass
 }
+
+/** The two highest steps of a rank in its pass. */
+interface Progress { rank: Rank; last: number; before: number; pass: number }
+
+/** `above`: the highest step before it. A rank that goes on beyond that has not returned. */
+interface Pass { number: number; above: number }
 
 export class OpenSteps {
   /** Those that were due. */
-  readonly closed = new StepSet()
+  closed = new StepSet()
   /** Ascending. */
   private readonly open: number[] = []
-  /** Who logs the name, and the two highest steps of each. */
-  private readonly ranks: { rank: Rank; last: number; before: number }[] = []
+  /** Who logs the name. */
+  private readonly ranks: Progress[] = []
+  private pass: Pass = { number: 0, above: -1 }
   private readonly places = new Map<Rank, number>()
   /** So many of `ranks` are done with the first open step. */
   private done = 0
@@ -47,19 +56,23 @@ export class OpenSteps {
       steps.places.set(rank, steps.ranks.push({ ...one, rank }) - 1)
     }
     steps.done = saved.done
+    steps.pass = saved.pass
     return steps
   }
 
   save(): SavedOpenSteps {
-    const { firstAt, open, done } = this
+    const { firstAt, open, done, pass } = this
     const ranks = this.ranks.map((one) => ({ ...one, rank: one.rank.index }))
-    return { firstAt, closed: this.closed.toRuns(), open, ranks, done }
+    return { firstAt, closed: this.closed.toRuns(), open, ranks, done, pass }
   }
 
-  hear(rank: Rank, step: number): void {
-    const place = this.places.get(rank) ?? this.ranks.push({ rank, last: -1, before: -1 }) - 1
+  /** @param mayReturn Whether a step can be due again. */
+  hear(rank: Rank, step: number, mayReturn: boolean): void {
+    const place = this.places.get(rank)
+      ?? this.ranks.push({ rank, last: -1, before: -1, pass: this.pass.number }) - 1
     this.places.set(rank, place)
     const one = this.ranks[place]!
+    if (mayReturn && step <= one.last) this.returnTo(one, step)
     if (step > one.last) [one.last, one.before] = [step, one.last]
     else if (step < one.last && step > one.before) one.before = step
     if (this.closed.has(step)) return
@@ -72,6 +85,19 @@ export class OpenSteps {
     if (this.open[low] === step) return
     this.open.splice(low, 0, step)
     if (low === 0) this.done = 0
+  }
+
+  /** The first rank to return begins the pass, and the others join it. */
+  private returnTo(one: Progress, step: number): void {
+    if (one.pass === this.pass.number) {
+      if (!this.closed.has(step)) return
+      this.pass = { number: one.pass + 1, above: Math.max(this.closed.top, this.open.at(-1) ?? -1) }
+      const earlier = this.closed.toRuns().filter(([start]) => start < step)
+      this.closed = StepSet.of(earlier.map(([start, stride, count]) =>
+        [start, stride, Math.min(count, Math.ceil((step - start) / stride))]))
+    }
+    Object.assign(one, { last: -1, before: -1, pass: this.pass.number })
+    this.done = 0
   }
 
   /**
@@ -96,8 +122,8 @@ export class OpenSteps {
   /** Before all ranks have had the time to join, nobody knows who logs it. */
   private isWhole(step: number, at: number): boolean {
     if (at - this.firstAt < JOIN_TIMEOUT_MS) return false
-    const isDone = ({ rank, before }: { rank: Rank; before: number }): boolean =>
-      before > step || rank.current === null
+    const isDone = ({ rank, before, pass }: Progress): boolean =>
+      before > (pass === this.pass.number ? step : Math.max(step, this.pass.above)) || rank.current === null
     while (this.done < this.ranks.length && isDone(this.ranks[this.done]!)) this.done++
     return this.done === this.ranks.length
   }

@@ -1,5 +1,5 @@
 /** The complete versions of a run as a stream for backends, and how far a backend has come in it. */
-import { takesVersions, type StreamVersion } from '../../backend/index.ts'
+import { versionsFor, type StreamVersion } from '../../backend/index.ts'
 import type { CompleteVersion } from '../../record/artifact.ts'
 import { asideOf, sideStreamOf } from '../../state/accounting/delivered.ts'
 import type { State } from '../../state/index.ts'
@@ -7,18 +7,22 @@ import type { FileBooks } from '../../state/types.ts'
 
 /** Numbered from 1, without end: `complete` grows while the run lasts. */
 export function* readVersions(
-  complete: readonly CompleteVersion[], from: number,
+  complete: () => readonly CompleteVersion[], from: number,
 ): Generator<StreamVersion | 'idle', never> {
-  for (let n = from; ;) yield n > complete.length ? 'idle' : { ...complete[n - 1]!, n: n++ }
+  for (let n = from; ;) {
+    const version = complete()[n - 1]
+    yield version === undefined ? 'idle' : { ...version, n: n++ }
+  }
 }
 
-/** Null: the run has no complete version, or the backend takes none. */
+/** Null: the run has no complete version that the backend takes. */
 export function versionBooksOf(state: State, backend: string): FileBooks | null {
-  const logged = state.artifacts.complete.length
-  if (logged === 0 || !takesVersions(backend)) return null
+  const complete = versionsFor(backend, state.artifacts.complete)
+  const logged = complete.length
+  if (logged === 0) return null
   const standing = state.standing(sideStreamOf(backend, 'versions'))
   const [settled, rejected] = [standing.settled - asideOf(standing), standing.rejectedItems]
-  const { complete, lost: ids } = state.artifacts
+  const { lost: ids } = state.artifacts
   const isLost = ({ name, version }: CompleteVersion): boolean => ids.includes(`${name}:${version}`)
   const passed = backend === 'bucket' && ids.length > 0 ? complete.slice(0, standing.settled) : []
   const lost = Math.min(settled - rejected, passed.filter(isLost).length)

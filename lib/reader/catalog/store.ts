@@ -14,7 +14,7 @@ import { openSqlite, sqliteCode, type Sqlite, type Value } from '../../ledger/sq
 import { CATALOG_BUSY_MS, CATALOG_KEPT_MS } from '../limits.ts'
 
 /** Raise it when the tables or the meaning of an entry change. Each release has its own files anyway. */
-const FORMAT = 2
+const FORMAT = 3
 const SCHEMA = `
   CREATE TABLE IF NOT EXISTS layouts (id TEXT PRIMARY KEY, data BLOB);
   CREATE TABLE IF NOT EXISTS runs (name TEXT PRIMARY KEY, layout TEXT, data BLOB);

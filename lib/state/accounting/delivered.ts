@@ -280,3 +280,8 @@ export function keepOf(from: number, kept: readonly { n: number }[]): number[] {
   }
   return keep
 }
+
+/** A job that only adds a summary or parameters has no row that would open its trackers' runs again. */
+export function reopen(standings: ReadonlyMap<string, Standing>): void {
+  for (const [stream, standing] of standings) if (!stream.includes('/')) standing.ended = null
+}

@@ -3,10 +3,11 @@ import { mergedLifetimes, type Lifetime } from '../../record/duration.ts'
 import type { Origin } from '../../record/index.ts'
 import type { BooksStatus } from '../../record/run-status.ts'
 import { Ends, type MemberEnd } from '../../session/core-ends.ts'
-import { failedMembers } from '../../session/core-status.ts'
+import { failedMembers, type FinalStatus } from '../../session/core-status.ts'
 import { booksOf, totalOf } from '../accounting/books.ts'
 import { ARCHIVED_FAILURES_MAX } from '../limits.ts'
-import type { Launch, Member } from '../model.ts'
+import { rankOf, type Launch, type Member } from '../model.ts'
+import { endingsOf } from './launch-endings.ts'
 import { roleOf } from './roles.ts'
 import type { EventView } from '../types.ts'
 import { lifetimeOf, memberEnd, memberView, seenOf } from '../views.ts'
@@ -38,6 +39,7 @@ export interface ArchiveSummary {
   otherFailures: number
   /** See `freshLaunchesOf`. */
   freshLaunches: Launch[]
+  endings: Map<Launch, FinalStatus>
 }
 
 /** What the supervisors have reported, and the members that it may be about. */
@@ -50,6 +52,18 @@ export interface Context {
 
 export const asksForName = (open: Record<string, unknown> | null): boolean =>
   (open?.['key'] ?? open?.['project'] ?? open?.['name']) !== undefined
+
+/** The `open` record of a process, with the name that the lowest rank of its launch has passed. */
+export function openOf(member: Member): Record<string, unknown> {
+  const nameOf = (one: Member): unknown => one.unpack().open?.['name']
+  const peers = member.hasOldMergeRules ? [] : (member.launch?.members ?? [])
+  const named = peers.filter((one) => !one.isChild && nameOf(one) !== undefined)
+  const lowest = named.reduce<Member | undefined>(
+    (low, one) => (low === undefined || rankOf(one).rank < rankOf(low).rank ? one : low),
+    undefined,
+  )
+  return { ...member.unpack().open, ...(lowest && { name: nameOf(lowest) }) }
+}
 
 /** `exits`: the events about these members, which would count as failures of others without them. */
 export function summaryOf(
@@ -71,7 +85,7 @@ export function summaryOf(
     jobs: startsOf(workers),
     loggers: startsOf(own.filter((one) => one.unpack().lastStep !== null)),
     opens: workers.filter((one) => one.unpack().open !== null).length,
-    asked: asker === undefined ? null : { index: asker.index, open: asker.unpack().open! },
+    asked: asker === undefined ? null : { index: asker.index, open: openOf(asker) },
     ...failures,
     freshLaunches: freshLaunchesOf(own),
   }
@@ -109,7 +123,7 @@ export function startsOf(workers: readonly Member[]): Starts[] {
 function failuresOf(
   workers: ReadonlySet<Member>,
   { recent, events }: Context,
-): Pick<ArchiveSummary, 'failures' | 'otherFailures'> & { exits: Set<unknown> } {
+): Pick<ArchiveSummary, 'failures' | 'otherFailures' | 'endings'> & { exits: Set<unknown> } {
   const origins = new Map(recent.map((one) => [one.instance, one.unpack().origin]))
   // The later ones take part, because restarted containers repeat host names and PIDs.
   const ranks = recent.filter(({ rank, isChild, isInherited }) => rank !== null && !isChild && !isInherited)
@@ -124,5 +138,6 @@ function failuresOf(
       end: { ...end, archived: ends.left(end)! },
     }))
   const exits = new Set([...memberOf.keys()].filter(isLeaving).map((end) => ends.parent(end)?.event))
-  return { failures, otherFailures: failed.length - failures.length, exits }
+  const endings = endingsOf([...new Set([...workers].flatMap(({ launch }) => launch ?? []))], ends.facts.seen)
+  return { failures, otherFailures: failed.length - failures.length, endings, exits }
 }

@@ -6,7 +6,7 @@
  */
 import { greatest } from '../../base/extremes.ts'
 import type { Origin } from '../../record/index.ts'
-import { areOfOtherJobs, type Launch, type Member } from '../model.ts'
+import { areOfOtherJobs, type Launch, type Member, type Track } from '../model.ts'
 import { roleOf } from './roles.ts'
 
 /**
@@ -51,3 +51,18 @@ export const isLatecomer = ({ launch, rank }: Member): boolean =>
 /** No row expects a value of such a process, because it may have joined later or left before. */
 export const isTransient = ({ launch, rank }: Member): boolean =>
   rank?.isPool === true || launch?.isElastic === true
+
+/** An elastic worker that has failed or was removed, and whose job has trained on. */
+export function wasLeftBehind(member: Member): boolean {
+  const { launch, lastTime, clock } = member
+  if (launch?.isElastic !== true || !member.hasEnded || member.isChild) return false
+  const { tracks, ended } = member.unpack()
+  const hasFailed = ended?.departure.exit !== 0
+  return launch.members.some((other) => {
+    const { tracks: theirs, loggedAt } = other.unpack()
+    if (loggedAt + other.clock.offset <= (lastTime ?? -Infinity) + clock.offset) return false
+    // Rank 0 may only be evaluating after the others have finished.
+    const isAhead = ({ shape, steps }: Track): boolean => (theirs.get(shape)?.steps.top ?? -1) > steps.top
+    return hasFailed || tracks.values().some(isAhead)
+  })
+}

@@ -1,6 +1,6 @@
 /** Launches and rewinds as `status` shows them. Pure. */
 import { greatest } from '../../base/extremes.ts'
-import type { LaunchStatus, RewindStatus } from '../../record/run-status.ts'
+import type { RewindStatus } from '../../record/run-status.ts'
 import { LAUNCHES_SHOWN_MAX } from '../limits.ts'
 import { isAccepted, isInherited, type Members } from './members.ts'
 import type { Launch, Role } from '../model.ts'
@@ -25,22 +25,12 @@ export const largestWorldSize = (members: Members, timeline: Timeline): number =
     0,
   )
 
-/** Each list is absent while it would tell nothing: no role was started twice, or called `resume()`. */
-export function launchViews(timeline: Timeline): { launches?: LaunchStatus[]; rewinds?: RewindStatus[] } {
-  const byRole = [...timeline.launches.byRole.values()].map((all) => all.filter(isOwn))
-  const launches = byRole.every(({ length }) => length < 2)
-    ? []
-    : byRole
-        .flat()
-        .map(({ role, order, worldSize, members }) => ({
-          role,
-          launch: order + 1,
-          ranks: worldSize,
-          // Processes join in any order, and the earliest may have logged before the others started.
-          startedAt: members.reduce((earliest, { started }) => Math.min(earliest, started), Infinity),
-        }))
-        .sort((a, b) => a.startedAt - b.startedAt)
-        .slice(-LAUNCHES_SHOWN_MAX)
+/** For each role, oldest first. */
+export const ownLaunchesOf = ({ launches }: Timeline): Launch[][] =>
+  [...launches.byRole.values()].map((all) => all.filter(isOwn))
+
+/** Absent while no role has called `resume()`. */
+export function rewindViews(timeline: Timeline): { rewinds?: RewindStatus[] } {
   const rewinds = [...timeline.rewinds.values()]
     .flat()
     .filter(({ resolved }) => resolved?.cut.isUndone !== true)
@@ -56,5 +46,5 @@ export function launchViews(timeline: Timeline): { launches?: LaunchStatus[]; re
     }))
     .sort((a, b) => a.time - b.time)
     .slice(-LAUNCHES_SHOWN_MAX)
-  return { ...(launches.length > 0 && { launches }), ...(rewinds.length > 0 && { rewinds }) }
+  return rewinds.length > 0 ? { rewinds } : {}
 }

@@ -198,7 +198,8 @@ export class Launches {
     launch.job ??= member.job
     launch.span = null
     if (!isChild(member)) launch.ranks.add(member.rank!)
-    if (!isChild(member) && launch.kind === 'ranks' && launch.worldSize === 1 && !launch.isElastic) {
+    const isRank = !isChild(member) || member.isCompanion
+    if (isRank && launch.kind === 'ranks' && launch.worldSize === 1 && !launch.isElastic) {
       launch.worldSize = member.unpack().origin.worldSize
     }
     if (launch.kind === 'legacy' && member.rank!.role.newest === member) {
@@ -209,6 +210,10 @@ export class Launches {
 
   private placementOf(member: Member, evidence: Evidence): Placement {
     if (!isAccepted(member)) return null
+    if (member.isCompanion) {
+      const first = member.rank?.role.ranks.get(0)?.lives.find((life) => isStartedBy(member, life))
+      if (first !== undefined || !evidence.isOrphan(member)) return first?.launch ?? null
+    }
     const parent = parentOf(member)
     // A child can arrive before its parent, when its rank is still that of an earlier launch.
     const isGuess =

@@ -48,7 +48,7 @@ export class Members {
   /** Rendezvous ID of the job that created the run. */
   creator: string | null = null
   /** Each time that the run has ended, and how many members it had by then. */
-  readonly ends: { at: number; members: number }[] = []
+  readonly ends: { at: number; members: number; status: string | null }[] = []
   /** Per boot of a node: lives that share a clock must share its correction. */
   private readonly clocks = new Map<string, Clock>()
   private host: string | null = null
@@ -94,7 +94,8 @@ export class Members {
     const { role } = rank
     if (!isInherited(member)) this.orderJob(member, role)
     if (rank.isPool) member.edit().origin = { ...origin, rank: rank.rank }
-    else if (!isInherited(member)) {
+    // The run's status must not wait for the exit of a rank that only a companion stands for.
+    else if (!isInherited(member) && !member.isCompanion) {
       role.firstJoinAt = Math.min(role.firstJoinAt, at)
       if (role.newest === null || isOlder(role.newest, member)) role.newest = member
     }

@@ -4,7 +4,7 @@ import type { Member } from '../model.ts'
 type Open = Record<string, unknown>
 
 /** They repeat the same command, so a difference is only a timestamp or the like. */
-const RESTARTING = new Set(['torchelastic', 'slurm'])
+const RESTARTING = new Set(['torchelastic', 'slurm', 'slurm-pmi2', 'pals'])
 
 const jobOf = (member: Member): string => member.unpack().origin.job ?? member.unpack().origin.meeting
 

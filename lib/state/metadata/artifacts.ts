@@ -146,7 +146,8 @@ export class Artifacts {
     const isSent = calls !== undefined && before?.digest === digest && before?.missing.length === 0
       && aliases.every((one) => before.aliases?.includes(one)) && !this.lost.includes(referenceTo(version))
     if (digest === undefined || isSent) return
-    this.complete.push({ name, version: version.version, digest, aliases, step, time })
+    const api = own[0]?.said.api
+    this.complete.push({ name, version: version.version, digest, aliases, step, time, ...api && { api } })
   }
 
   /**

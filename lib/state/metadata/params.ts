@@ -4,17 +4,37 @@
  * In: `params` bodies and the config of `open` records. Out: a view. Equal values are kept once, whatever the
  * number of ranks; the newest life of a rank speaks for it, so the order of arrival does not matter.
  */
+import { present } from '../../base/assert.ts'
 import { rankRanges } from '../../record/rank-text.ts'
 import type { ParamStatus } from '../../record/run-status.ts'
 import { precedes } from '../membership/launches.ts'
-import { isOlder, type Launch, type Member, type Rank, type Role } from '../model.ts'
+import { isOlder, rankOf, type Launch, type Member, type Rank, type Role } from '../model.ts'
 import { comparePrecedence, roleField } from '../membership/roles.ts'
 
 interface Param {
   /** Distinct values as JSON, and the id of each spelling of them. */
   values: string[]
   ids: Map<string, number>
-  said: Map<Rank, { id: number; member: Member }>
+  said: Map<Rank, Held>
+  /** The value of each launch's lowest rank. A process stands for its launch while that is unknown. */
+  lowest: Map<Launch | Member, Held>
+}
+
+interface Held {
+  id: number
+  member: Member
+}
+
+const newParam = (): Param => ({ values: [], ids: new Map(), said: new Map(), lowest: new Map() })
+
+/** Of one rank, its newest process speaks. */
+const outranks = (member: Member, { member: other }: Held): boolean =>
+  (rankOf(member).rank - rankOf(other).rank || (isOlder(member, other) ? 1 : -1)) < 0
+
+/** A value as JSON, and the process that gave it. */
+export interface Said {
+  member: Member
+  json: string
 }
 
 type IsSection = (path: string) => boolean
@@ -28,14 +48,38 @@ export class Params {
     if (rank === null || typeof params !== 'object' || params === null) return
     for (const [key, value] of Object.entries(params)) {
       let param = this.byKey.get(key)
-      if (param === undefined) this.byKey.set(key, param = { values: [], ids: new Map(), said: new Map() })
+      if (param === undefined) this.byKey.set(key, param = newParam())
       const said = param.said.get(rank)
-      if (said !== undefined && isOlder(member, said.member)) continue
-      const earlier = isSection && said && isObject(value) && param.values[said.id]
+      const isLate = said !== undefined && isOlder(member, said.member)
+      const earlier = isSection && said && !isLate && isObject(value) && param.values[said.id]
       const whole: unknown =
         isSection && earlier ? added(JSON.parse(earlier), value, key, isSection) : value
-      param.said.set(rank, { id: idOf(param, JSON.stringify(whole) ?? 'null'), member })
+      const held = { id: idOf(param, JSON.stringify(whole) ?? 'null'), member }
+      if (!isLate) param.said.set(rank, held)
+      const lowest = param.lowest.get(member.launch ?? member)
+      const speaks = !rank.isPool && (lowest === undefined || outranks(member, lowest))
+      if (speaks) param.lowest.set(member.launch ?? member, held)
     }
+  }
+
+  /** For each launch, by key: the JSON of the lowest rank that has set it. */
+  byLaunch(): Map<Launch, Map<string, string>> {
+    const all = new Map<Launch, Map<string, string>>()
+    for (const [key, { values, lowest }] of this.byKey) {
+      // Two launches can prove to be one.
+      const winners = new Map<Launch, Held>()
+      for (const held of lowest.values()) {
+        const { launch, state } = held.member
+        if (launch === null || state === 'rank-conflict') continue
+        const known = winners.get(launch)
+        if (known === undefined || outranks(held.member, known)) winners.set(launch, held)
+      }
+      for (const [launch, { id }] of winners) {
+        const own = all.get(launch) ?? new Map<string, string>()
+        all.set(launch, own.set(key, present(values[id], 'a held value exists')))
+      }
+    }
+    return all
   }
 
   /** Ranks are compared within their role. The value shown is that of a `main` role, if one has the key. */
@@ -45,7 +89,14 @@ export class Params {
   }
 }
 
-const isObject = (value: unknown): value is object =>
+/** The most common value, as for a parameter. `all` has at most one value of each rank. */
+export function voteOf(key: string, all: readonly Said[]): ParamStatus {
+  const param = newParam()
+  for (const { member, json } of all) param.said.set(rankOf(member), { id: idOf(param, json), member })
+  return viewOf(key, param, [])
+}
+
+export const isObject = (value: unknown): value is object =>
   typeof value === 'object' && value !== null && !Array.isArray(value)
 
 function added(earlier: unknown, later: unknown, path: string, isSection: IsSection): unknown {
@@ -76,10 +127,8 @@ function withSortedKeys(_: string, value: unknown): unknown {
 
 function viewOf(key: string, param: Param, main: readonly Role[]): ParamStatus {
   const roles = new Map<Role, Map<number, number[]>>()
-  const latest = latestLaunches(param)
-  for (const [rank, { id, member }] of param.said) {
-    if (member.state === 'rank-conflict') continue
-    if (member.launch !== null && precedes(member.launch, latest.get(rank.role) ?? member.launch)) continue
+  for (const { id, member } of currentOf(param.said.values())) {
+    const rank = rankOf(member)
     const ranks = roles.get(rank.role) ?? new Map<number, number[]>()
     roles.set(rank.role, ranks)
     const list = ranks.get(id)
@@ -98,14 +147,17 @@ function viewOf(key: string, param: Param, main: readonly Role[]): ParamStatus {
   }
 }
 
-/** Per role, the last launch that set the key: ranks that only an earlier launch had must not outvote it. */
-function latestLaunches({ said }: Param): Map<Role, Launch> {
-  const latest = new Map<Role, Launch>()
-  for (const [{ role }, { member: { launch } }] of said) {
+/** Per role, those of the last launch that set the key: ranks that only an earlier one had must not count. */
+export function currentOf<One extends { member: Member }>(said: Iterable<One>): One[] {
+  const all = [...said]
+  const latest = new Map<string, Launch>()
+  for (const { member: { launch } } of all) {
     if (launch === null || launch.kind === 'pool') continue
-    if (!latest.has(role) || precedes(latest.get(role)!, launch)) latest.set(role, launch)
+    const known = latest.get(launch.role)
+    if (known === undefined || precedes(known, launch)) latest.set(launch.role, launch)
   }
-  return latest
+  return all.filter(({ member: { state, launch } }) =>
+    state !== 'rank-conflict' && (launch === null || !precedes(launch, latest.get(launch.role) ?? launch)))
 }
 
 /** `ranks`: of one role, by the id of their value. */

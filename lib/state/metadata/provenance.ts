@@ -11,7 +11,7 @@ import { Params } from './params.ts'
 type Packages = Readonly<Record<string, string>>
 
 export class Provenance {
-  private readonly facts = new Params()
+  readonly facts = new Params()
   private readonly memberOf: (instance: string) => Member | undefined
 
   constructor(memberOf: (instance: string) => Member | undefined) {

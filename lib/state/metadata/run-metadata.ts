@@ -8,15 +8,17 @@
  * metadata. Others collapse as parameters do; of name, group and notes the word of the lowest rank holds.
  */
 import { greatest } from '../../base/extremes.ts'
-import { TAGS_MAX } from '../../artifact/limits.ts'
+import { ASSET_BYTES_MAX, TAGS_MAX } from '../../artifact/limits.ts'
 import { ASSETS_SHOWN_MAX, COUNTS_SHOWN_MAX } from '../limits.ts'
 import { isUnmatched } from '../../record/call-mark.ts'
 import type { Confusion } from '../../record/confusion.ts'
+import { choicesIn, mergeChoices, optOutListsOf, type OptOutLists } from '../../record/destination.ts'
 import {
   countsOf, identityOf, isOfStep, Kind, UNLOGGED_MAX, type Asset, type CountsOf,
 } from '../../record/index.ts'
 import type { AssetStatus, ParamStatus } from '../../record/run-status.ts'
 import { isOlder, type Member, type Rank } from '../model.ts'
+import { Assignments } from './assignments.ts'
 import { Params } from './params.ts'
 import { Provenance } from './provenance.ts'
 import { RestoredAssets } from './restored-assets.ts'
@@ -40,6 +42,11 @@ export function assetOf(body: Record<string, unknown>): Asset | null {
   }
 }
 
+function kindOf({ type, uri, size }: Asset): keyof RunMetadata['assetKinds'] {
+  if (uri === undefined) return type === 'image' ? 'image' : 'other'
+  return uri.startsWith('file:') && (size ?? 0) > ASSET_BYTES_MAX ? 'large' : 'other'
+}
+
 /** A text that the lowest rank which says one decides. */
 export class LowestWord {
   text: string | null = null
@@ -61,7 +68,6 @@ export interface BesideView {
   tags: string[]
   unlogged: string[]
   others: ParamStatus[]
-  summary: ParamStatus[]
   assets: { count: number; newest: AssetStatus[] }
   counts: CountsOf[]
 }
@@ -70,8 +76,10 @@ export class RunMetadata {
   readonly provenance: Provenance
   /** Some histogram, confusion matrix or media file has a step. */
   hasStepped = false
+  /** Of trackers that were started in an active run. Replaced when it changes. */
+  optOuts: OptOutLists = {}
+  readonly assignments = new Assignments()
   private readonly others = new Params()
-  private readonly summary = new Params()
   private readonly name = new LowestWord()
   private readonly group = new LowestWord()
   private readonly notes = new LowestWord()
@@ -81,6 +89,8 @@ export class RunMetadata {
   private readonly restored = new RestoredAssets()
   /** Histograms and confusion matrices of unmatched calls. Absent until there is one. */
   unmatchedCounts = 0
+  /** The assets by what backends need for them. `large`: too large for the store, so only a reference. */
+  readonly assetKinds = { image: 0, large: 0, other: 0 }
   /** By identity, each with the record that logged it last. */
   private readonly newest = new Map<string, Source & { asset: AssetStatus }>()
   private readonly counts = new Map<string, CountsOf>()
@@ -99,11 +109,12 @@ export class RunMetadata {
     else if (kind === Kind.counts && isUnmatched(body)) this.countUnmatched(body)
     else if (kind === Kind.counts) this.count(this.named(countsOf(body), rank))
     else if (kind === Kind.facts) {
-      const { tags, others, unlogged } = body
+      const { tags, others, unlogged, choices } = body
+      if (choices !== undefined) this.optOuts = optOutListsOf(mergeChoices(this.optOuts, choicesIn(choices)))
       if (typeof unlogged === 'string' && this.unlogged.size < UNLOGGED_MAX) this.unlogged.add(unlogged)
       for (const what of ['name', 'group', 'notes'] as const) this[what].take(rank, body[what])
       this.others.set(member, others)
-      this.summary.set(member, body['summary'])
+      this.assignments.take(member, body)
       for (const tag of Array.isArray(tags) ? tags : []) {
         if (typeof tag === 'string' && this.tags.size < TAGS_MAX) this.tags.add(tag)
       }
@@ -123,7 +134,7 @@ export class RunMetadata {
     const { name, group, notes } = this
     return {
       name: name.text, group: group.text, notes: notes.text, tags: [...this.tags], others: this.others.view(),
-      summary: this.summary.view(), assets: { count: this.assetCount, newest: this.shown(timeline) },
+      assets: { count: this.assetCount, newest: this.shown(timeline) },
       counts: [...this.counts.values()], unlogged: [...this.unlogged],
     }
   }
@@ -186,6 +197,7 @@ export class RunMetadata {
     if (known !== undefined && !isOlder(member, known.member)) Object.assign(known, { member, seq })
     if (this.assets.has(identity)) return
     this.assets.add(identity)
+    this.assetKinds[kindOf(asset)]++
     const shown = { ...asset, host: member.unpack().origin.node, rank: member.rank!.rank }
     delete shown.metadata
     this.newest.set(identity, { member, seq, asset: shown })

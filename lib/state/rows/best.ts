@@ -8,27 +8,9 @@
  */
 import type { Best } from '../../record/index.ts'
 import type { MetricStatus } from '../../record/run-status.ts'
-import type { Merge } from './merge.ts'
-import { valueOf } from './mesh.ts'
-import type { Metrics } from '../metrics.ts'
-import type { Family, Metric } from '../model.ts'
-import { reduce } from './reduce.ts'
+import type { Metric } from '../model.ts'
 
-/** Those of a family that have one; asked once for many steps. */
-export const withBest = (metrics: Metrics, family: Family): Metric[] =>
-  metrics.hasBests ? family.metrics.filter((metric) => metrics.bestOf(metric) !== null) : []
-
-/** Before the row closes. What is not finite is no best. */
-export function keepBest(wanted: readonly Metric[], step: number, metrics: Metrics, merge: Merge): void {
-  for (const metric of wanted) {
-    if (metric.family.sealed.has(step)) continue
-    const sample = merge.column(metric, step)
-    const value = sample.n === 0 ? null : valueOf(sample, reduce(sample), metrics.viewOf(metric))
-    metric.best = betterOf(metric.best, step, value, metrics.bestOf(metric)!)
-  }
-}
-
-/** Of equal values, the one at the lower step. */
+/** Of equal values, the one at the lower step. What is not finite is no best. */
 export function betterOf(
   best: Metric['best'], step: number, value: number | null, how: Best,
 ): Metric['best'] {

@@ -4,16 +4,17 @@ import { familiesOf } from '../metric-ranges.ts'
 import type { Metrics } from '../metrics.ts'
 import type { Family } from '../model.ts'
 import type { SealBody } from '../types.ts'
-import { keepBest, withBest } from './best.ts'
 import type { Merge } from './merge.ts'
 import { keepNewest } from './newest.ts'
 import type { RowStream } from './row-stream.ts'
+import type { Summaries } from './summaries.ts'
 import { markUnordered } from './unordered.ts'
 
 interface Rows {
   catalogue: Metrics
   merge: Merge
   stream: RowStream | null
+  summaries: Summaries
   /** Called for a row that closes with values which a rewind has restored. */
   rewound: (family: Family, step: number) => void
 }
@@ -21,7 +22,7 @@ interface Rows {
 export function closeRows(
   { groups, heldFor }: SealBody,
   at: number,
-  { catalogue, merge, stream, rewound }: Rows,
+  { catalogue, merge, stream, summaries, rewound }: Rows,
 ): void {
   for (const { metrics, steps } of groups) {
     const families = familiesOf(catalogue, metrics)
@@ -34,11 +35,11 @@ export function closeRows(
       // After a rewind, the highest row may have no values left.
       const isTopVoid = family.cuts !== null && merge.holders(family, top).length === 0
       keepNewest(family, top, merge)
-      const wanted = withBest(catalogue, family)
+      const wanted = summaries.wantedIn(family)
       for (const [start, stride, count] of steps) {
         for (let i = 0; i < count; i++) {
           if (isTopVoid) keepNewest(family, start + stride * i, merge)
-          if (wanted.length > 0) keepBest(wanted, start + stride * i, catalogue, merge)
+          if (wanted.length > 0) summaries.closing(wanted, start + stride * i, merge)
           passOn(family, start + stride * i, at, heldFor, { merge, stream })
           merge.seal(family, start + stride * i)
           if (family.restored?.has(start + stride * i) !== true) continue

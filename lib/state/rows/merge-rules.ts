@@ -2,7 +2,8 @@
  * Which `define(metric, merge=...)` applies to a record. Pure.
  *
  * A rule applies to the records that follow it, by sequence number. So the live state, which sees each record
- * once, and a query, which knows all definitions, combine the same values in the same order.
+ * once, and a query, which knows all definitions, combine the same values in the same order. The exception is
+ * a rule that a rank defines before it logs: the first records of the other ranks may overtake it.
  */
 import { GlobMap, globMatcher, isMoreExact } from '../../record/glob.ts'
 import { MERGES, type MergeMode } from '../../record/index.ts'
@@ -23,6 +24,8 @@ interface OwnRule extends Rule {
 interface SharedRule extends Rule {
   /** By member index: its last record when the rule arrived. Members that joined later have no entry. */
   seqs: number[]
+  /** It also applies to records that other ranks had stored by then. */
+  reachesBack: boolean
 }
 
 /** A call of `resume()`. `globs` is null if it names no metrics. */
@@ -48,21 +51,30 @@ export class MergeRules {
     return this.mergedGlobs.size > 0
   }
 
-  /** Takes the body of a `define` record. `members` are all members so far. */
-  declare(member: Member, seq: number, body: Record<string, unknown>, members: readonly Member[]): void {
+  /**
+   * Takes the body of a `define` record. Returns whether the rule also applies to records that are stored.
+   *
+   * @param members All members so far.
+   */
+  declare(member: Member, seq: number, body: Record<string, unknown>, members: readonly Member[]): boolean {
     const { metric: glob, merge: mode } = body as { metric: unknown; merge: MergeMode }
-    if (typeof glob !== 'string' || !MERGES.includes(mode)) return
+    if (typeof glob !== 'string' || !MERGES.includes(mode)) return false
     const role = roleOf(member.unpack().origin)
     const own = entryOf(this.own, member, () => new GlobMap<OwnRule[]>())
     const earlier = own.get(glob) ?? []
     if (earlier.at(-1)?.mode !== mode) own.set(glob, [...earlier, { glob, mode, seq }])
     const shared = entryOf(this.shared, role, () => new GlobMap<SharedRule>())
-    if (shared.get(glob) === undefined)
-      shared.set(glob, { glob, mode, seqs: members.map((one) => one.unpack().acked) })
-    if (mode === 'last') return
+    const isFirst = shared.get(glob) === undefined
+    const overtakers = isFirst && mode !== 'last' ? overtakersOf(member, glob, members) : new Set()
+    if (isFirst) {
+      const seqs = members.map((one) => (overtakers.has(one) ? 0 : one.unpack().acked))
+      shared.set(glob, { glob, mode, seqs, reachesBack: overtakers.size > 0 })
+    }
+    if (mode === 'last') return false
     const globs = entryOf(this.mergedGlobs, role, () => new GlobMap<true>())
     if (globs.get(glob) === undefined) this.merged.clear()
     globs.set(glob, true)
+    return overtakers.size > 0
   }
 
   /** Takes the body of a `resume` record. */
@@ -85,9 +97,22 @@ export class MergeRules {
 
   /** Whether any process may combine values of this metric. */
   applies(metric: Metric): boolean {
-    const globs = this.mergedGlobs.get(metric.role)
-    if (globs === undefined) return false
-    return entryOf(this.merged, metric, () => globs.find(metric.name) === true)
+    return this.isUsed && entryOf(this.merged, metric, () => this.covers(metric.role, metric.name))
+  }
+
+  /** As `applies`, for a name that may not be a metric yet. */
+  covers(role: string, name: string): boolean {
+    return this.mergedGlobs.get(role)?.find(name) === true
+  }
+
+  /** How many rules have changed records of the metric that were stored before them. */
+  revisionOf({ role, name }: Metric): number {
+    return (
+      this.shared
+        .get(role)
+        ?.matching(name)
+        .filter(({ reachesBack }) => reachesBack).length ?? 0
+    )
   }
 
   modesOf(member: Member, metric: Metric): Modes {
@@ -105,6 +130,20 @@ export class MergeRules {
         return { seq: rule.seq, mode: current.mode }
       })
   }
+}
+
+/** The other ranks of its launch that have logged what a process defines before logging it. */
+function overtakersOf(member: Member, glob: string, members: readonly Member[]): Set<Member> {
+  const matches = globMatcher(glob)
+  const hasLogged = ({ layouts }: Member): boolean =>
+    layouts.values().some(({ shape }) => shape.metrics.some(({ name }) => matches(name)))
+  const { launch, rank } = member
+  const isPeer = (one: Member): boolean =>
+    one.rank !== rank &&
+    one.rank?.role === rank?.role &&
+    (launch === null ? !one.hasEnded : (one.launch ?? launch) === launch)
+  if (member.hasOldMergeRules || hasLogged(member)) return new Set()
+  return new Set(members.filter((one) => !one.isDerived && isPeer(one) && hasLogged(one)))
 }
 
 function entryOf<Key, Value>(map: Map<Key, Value>, key: Key, make: () => Value): Value {

@@ -50,10 +50,10 @@ export class Merge {
   onAmended: ((family: Family, step: number, member: Member) => void) | null = null
   /** Null until a process declares its passes. */
   passes: PassRows | null = null
+  readonly repeats: Repeats
   private readonly members: Members
   private readonly timeline: Timeline
   private readonly summaries: LateValues
-  private readonly repeats: Repeats
   private readonly values: boolean
   private sample: Sample = newSample(64)
   /** What `pick` found: per rank in rank order its winner, the block and the place of its slot. */
@@ -120,6 +120,7 @@ export class Merge {
         return
       }
       if (other !== member) this.displaced(shape, step, member, seq)
+      else this.repeats.early.keep(block, place)
       other.edit().superseded += open
     }
     data[place + HOLDER] = member.index + 1
@@ -250,6 +251,7 @@ export class Merge {
     this.repeats.seal(family, step)
     for (let i = 0; i < family.shapes.length; i++) {
       const shape = family.shapes[i]!
+      if (shape.sealedTop < 0) this.repeats.early.drop(shape)
       if (step > shape.sealedTop) shape.sealedTop = step
       const block = shape.blocks.get(step)
       if (block === undefined || --block.open > 0) continue

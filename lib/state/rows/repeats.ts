@@ -6,6 +6,7 @@
  * recompute the others from the ledger (query/core-repeats.ts).
  */
 import { append, partOf, resultOf, survivorsOf, type Part } from './combine.ts'
+import { EarlyValues } from './early-values.ts'
 import { modeAt, type MergeRules } from './merge-rules.ts'
 import type { Family, Member, Metric } from '../model.ts'
 import type { ShapedGroup } from '../rewinds/passes.ts'
@@ -35,6 +36,7 @@ const ENTRY_BYTES = 300
 export class Repeats {
   /** Memory of the open rows. */
   bytes = 0
+  readonly early = new EarlyValues()
   private readonly rules: MergeRules
   private readonly metrics = new Map<Metric, Rows>()
 
@@ -54,6 +56,19 @@ export class Repeats {
       }
     }
     for (const [metric, its] of sources) this.takeMetric(member, metric, its, from, at)
+  }
+
+  /** Combines the values so far of a metric that has just got a rule for them. */
+  takeEarly(metric: Metric, members: readonly Member[], at: number): void {
+    const rows = this.rowsOf(metric)
+    for (const [member, own] of Map.groupBy(this.early.of(metric, members), (one) => one.member)) {
+      const modes = this.rules.modesOf(member, metric)
+      for (const { step, seq, value, weight } of own) {
+        const parts = this.partsOf(rows, metric, step, member, at)
+        append(parts, partOf(member, modeAt(modes, seq), seq, value, weight), metric, step, this.rules)
+        rows.latest.set(member, step)
+      }
+    }
   }
 
   has(metric: Metric): boolean {
@@ -100,8 +115,7 @@ export class Repeats {
   }
 
   private takeMetric(member: Member, metric: Metric, sources: Source[], from: number, at: number): void {
-    const rows = this.metrics.get(metric) ?? { open: new Map(), closed: new Map(), latest: new Map() }
-    this.metrics.set(metric, rows)
+    const rows = this.rowsOf(metric)
     prune(metric, rows)
     const modes = this.rules.modesOf(member, metric)
     // A batch is grouped by layout, but floating-point sums depend on the order of logging.
@@ -116,6 +130,12 @@ export class Repeats {
       append(parts, partOf(member, modeAt(modes, seq), seq, value, weight), metric, step, this.rules)
       rows.latest.set(member, step)
     }
+  }
+
+  private rowsOf(metric: Metric): Rows {
+    const rows = this.metrics.get(metric) ?? { open: new Map(), closed: new Map(), latest: new Map() }
+    this.metrics.set(metric, rows)
+    return rows
   }
 
   private partsOf(rows: Rows, metric: Metric, step: number, member: Member, at: number): Part[] {

@@ -11,9 +11,11 @@ import { Alerts } from '../metadata/alerts.ts'
 import { Archive, Archives } from '../membership/archive.ts'
 import { Refusals } from '../metadata/artifact-problems.ts'
 import { Artifacts } from '../metadata/artifacts.ts'
+import { Assignments } from '../metadata/assignments.ts'
 import { BlockTable } from '../rows/block-table.ts'
 import { Blocks } from '../rows/blocks.ts'
 import { Declared } from '../declared.ts'
+import { EarlyValues } from '../rows/early-values.ts'
 import { EventLog } from '../metadata/event-log.ts'
 import { Findings } from '../metadata/findings.ts'
 import { decodeGraph, encodeGraph, type Schema } from './graph.ts'
@@ -94,6 +96,8 @@ const CLASSES = [
   Rates,
   GlobMap,
   Candidates,
+  Assignments,
+  EarlyValues,
 ]
 
 /** The number of metrics precedes the graph, in which they are anchors without fields. */

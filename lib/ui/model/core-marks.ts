@@ -9,7 +9,8 @@ export interface Mark {
   x: number
   /** The first point of the curve at or after the event. */
   at: number
-  kind: 'restart' | 'rewind'
+  /** `change`: a launch with another config or other code. */
+  kind: 'restart' | 'rewind' | 'change'
   text: string
 }
 
@@ -30,6 +31,11 @@ export function marksOf(
   const role = run.metrics.find((one) => one.metric === metric)?.role
   const isOwn = (event: { role: string }): boolean => role === undefined || event.role === role
   const restarts = new Set(run.restarts?.filter(isOwn).map(({ at }) => at))
+  const changes = new Map(run.restarts?.filter(isOwn).map(({ at, changed }) => [at, changed]))
+  const described = (began: number | null, kind: Mark['kind'], text: string): Pick<Mark, 'kind' | 'text'> => {
+    const changed = began === null ? undefined : changes.get(began)
+    return changed === undefined ? { kind, text } : { kind: 'change', text: `${text}. Changed ${changed}` }
+  }
   const marks: Mark[] = []
   for (const rewind of run.rewinds?.filter(isOwn) ?? []) {
     if (rewind.metrics?.some((glob) => globMatcher(glob)(metric)) === false) continue
@@ -40,12 +46,17 @@ export function marksOf(
     const what = isRestart ? 'Restarted and rewound' : 'Rewound'
     const text = `${what} to ${stepsText(axis, rewind.step)}`
     const x = isByStep ? rewind.step : axisValueAt(axis?.parts ?? [], rewind.step, axis?.exactX).x
-    marks.push({ x: Number.isFinite(x) ? x : xs[at]!, at, kind: 'rewind', text })
+    marks.push({
+      x: Number.isFinite(x) ? x : xs[at]!,
+      at,
+      ...described(isRestart ? began : null, 'rewind', text),
+    })
   }
   for (const began of restarts) {
     const at = lastTime.findIndex((one) => one >= began)
-    if (at < 0 || time[0]! >= began || marks.some((mark) => mark.at === at)) continue
-    marks.push({ x: xs[at]!, at, kind: 'restart', text: 'Restarted' })
+    const isRedundant = changes.get(began) === undefined && marks.some((mark) => mark.at === at)
+    if (at < 0 || time[0]! >= began || isRedundant) continue
+    marks.push({ x: xs[at]!, at, ...described(began, 'restart', 'Restarted') })
   }
   return marks
 }

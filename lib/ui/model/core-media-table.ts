@@ -1,6 +1,7 @@
 /** Reads and sorts a logged CSV table. Pure. */
 import { previewText } from '../../record/decode.ts'
-import { cellNumber, parseTable, type CsvTable } from '../../reader/core-csv-table.ts'
+import { parseTable, type CsvTable } from '../../reader/core-csv-table.ts'
+import { numberOf } from '../../reader/core-filter-fields.ts'
 import { formatValue } from './core-units.ts'
 
 export interface MediaTable extends CsvTable {
@@ -18,18 +19,19 @@ export const tableOf = (bytes: Uint8Array, isWhole: boolean): MediaTable =>
   withTypes(parseTable(previewText(bytes), isWhole))
 
 export function withTypes(table: CsvTable): MediaTable {
-  const { head, rows, hasDecimalComma } = table
-  const isNumber = (cell: string): boolean => cellNumber(cell, hasDecimalComma) !== null
-  return { ...table, isNumeric: head.map((_, at) => rows.every((row) => !row[at] || isNumber(row[at]))) }
+  const { head, rows, textColumns = [] } = table
+  const isNumeric = (at: number): boolean =>
+    !textColumns.includes(at) && rows.every((row) => !row[at] || numberOf(row[at]) !== null)
+  return { ...table, isNumeric: head.map((_, at) => isNumeric(at)) }
 }
 
 /** Numbers come before text. Empty cells and NaN come last in both directions, and ties keep their order. */
-export function sortedRows({ rows, hasDecimalComma }: MediaTable, order: TableOrder | null): string[][] {
+export function sortedRows({ rows, textColumns = [] }: MediaTable, order: TableOrder | null): string[][] {
   if (order === null) return rows
   const collator = new Intl.Collator('en', { numeric: true })
   const keyed = rows.map((row) => {
     const text = row[order.column] ?? ''
-    const number = cellNumber(text, hasDecimalComma)
+    const number = textColumns.includes(order.column) ? null : numberOf(text)
     return { row, text, number, group: text === '' || Number.isNaN(number) ? 2 : Number(number === null) }
   })
   const direction = order.isDescending ? -1 : 1
@@ -51,12 +53,8 @@ export const hasProse = ({ rows }: MediaTable, column: number): boolean =>
   rows.slice(0, PROSE_ROWS_SAMPLED).some((row) => (row[column]?.length ?? 0) > PROSE_CHARS_MIN)
 
 /** A number with a fraction or an exponent is rounded. Integers may be IDs, and stay whole. */
-export function roundedCell(
-  { isNumeric, hasDecimalComma }: MediaTable,
-  column: number,
-  cell: string,
-): string {
-  const value = isNumeric[column] === true && /[.,e]/i.test(cell) ? cellNumber(cell, hasDecimalComma) : null
+export function roundedCell({ isNumeric }: MediaTable, column: number, cell: string): string {
+  const value = isNumeric[column] === true && /[.e]/i.test(cell) ? numberOf(cell) : null
   if (value === null || !Number.isFinite(value)) return cell
   // A suffix such as M would round away whole digits.
   const isLarge = Math.abs(value) >= 1000 && Math.abs(value) < 1e15

@@ -80,6 +80,12 @@ export function columnsOf(runs: readonly RunLine[]): TableColumn[] {
       common.slice(0, Math.max(1, TABLE_COLUMNS_FEW - declared.length)),
     ),
     field(
+      'key',
+      'Key',
+      hasAny(({ name, key }) => name && key && name !== key),
+    ),
+    field('user', 'User', new Set(runs.flatMap(({ user }) => user ?? [])).size > 1),
+    field(
       'group',
       'Group',
       hasAny(({ group }) => group),

@@ -31,7 +31,7 @@ const title = computed(() => {
   if (report.value.title !== '') return report.value.title
   if (page.value !== 'run') return (page.value === 'artifacts' && artifact.value) || PAGES[page.value]
   const run = runs.value.get(runId.value)
-  return run?.name || run?.project || runId.value
+  return run?.name || run?.key || run?.project || runId.value
 })
 
 export function App(): JSX.Element {

@@ -2,6 +2,7 @@
 import type { JSX } from 'preact'
 import { OVERVIEW_ROWS_SHOWN } from '../limits.ts'
 import type { FullStatus, RunLine } from '../types.ts'
+import { Launches } from './overview/launches.tsx'
 import { Card, Facts, ListCard } from './overview/parts.tsx'
 import { Command, Environment, Git, Packages } from './overview/provenance.tsx'
 import { Values } from './overview/values.tsx'
@@ -19,6 +20,7 @@ export function Overview({ run, status }: { run: RunLine; status: FullStatus | n
     <div class="overview">
       <div>
         <Notes run={run} />
+        <Launches launches={status.launches ?? []} />
         <Values title="Config" of={status.params} />
         <Values title="Other values" of={status.others} />
         {status.assets !== undefined && <Files run={run.id} assets={status.assets} />}
@@ -37,7 +39,7 @@ export function Overview({ run, status }: { run: RunLine; status: FullStatus | n
   )
 }
 
-function Notes({ run: { notes, tags, group, project } }: { run: RunLine }): JSX.Element {
+function Notes({ run: { notes, tags, group, project, key, user } }: { run: RunLine }): JSX.Element {
   const labels = tags.map((tag) => (
     <span class="tag" key={tag}>
       {tag}
@@ -51,6 +53,8 @@ function Notes({ run: { notes, tags, group, project } }: { run: RunLine }): JSX.
           ['Tags', tags.length === 0 ? '–' : labels],
           ['Group', group],
           ['Project', project || null],
+          ['Key', key],
+          ['User', user],
         ]}
       />
     </Card>

@@ -57,7 +57,7 @@ export function labelWithin(id: string, room: number, font = '500 13px', short =
   return whole === short || widestOf([whole], `${font} system-ui, sans-serif`) <= room ? whole : short
 }
 
-export const nameOfRun = (id: string): string => runs.value.get(id)?.name || id
+export const nameOfRun = (id: string): string => runs.value.get(id)?.name || runs.value.get(id)?.key || id
 
 /** The accessible name of a link to a run. Speech control needs the visible label in it. */
 export const spokenNameOf = (run: RunLine, room: number): string =>

@@ -9,7 +9,7 @@ import type { RunLine } from '../types.ts'
 export function asLine({ fingerprint, facts, metrics }: Entry<Cataloged>): Entry<RunLine> {
   const { run, state, status, project, name, group, tags, notes, archived, startedAt, durationMs } =
     facts.summary
-  const { dir, ranks, books, params, summary } = facts.summary
+  const { dir, key, user, ranks, books, params, summary } = facts.summary
   const line = {
     id: basename(dir),
     run,
@@ -17,6 +17,8 @@ export function asLine({ fingerprint, facts, metrics }: Entry<Cataloged>): Entry
     status,
     project,
     name,
+    key,
+    user,
     group,
     tags,
     notes,

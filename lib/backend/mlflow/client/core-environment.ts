@@ -1,6 +1,5 @@
 /** The environment in which MLflow's own client reaches a run's server, and no other. Pure. */
-
-type Env = Record<string, string | undefined>
+import { outsideJob, without, type Env } from '../../python-client/core-environment.ts'
 
 export interface Destination {
   /** A URL, or the tracking URI of a managed service. */
@@ -12,16 +11,10 @@ export interface Destination {
 
 /** They say where and who, and the Databricks SDK lets them override a profile. */
 const DATABRICKS_LOGIN = /^(DATABRICKS_(?!CONFIG_FILE$|CLI_PATH$)|ARM_)/
-/** rankzero's sitecustomize.py, which would treat the subprocess as a rank. */
-const TAKER = /\/lib\/python\/take\/?$/
 
 export function environmentOf(inherited: Env, { server, isDatabricks, variables }: Destination): Env {
   const given = Object.entries(variables).filter(([, value]) => Boolean(value))
-  let env = without({ ...inherited, ...Object.fromEntries(given) }, /^RANKZERO_/)
-  env['PYTHONPATH'] &&= env['PYTHONPATH']
-    .split(':')
-    .filter((folder) => !TAKER.test(folder))
-    .join(':')
+  let env = outsideJob({ ...inherited, ...Object.fromEntries(given) })
   env['MLFLOW_TRACKING_URI'] = server
   env['MLFLOW_DISABLE_TELEMETRY'] = 'true'
   if (!isDatabricks) return env
@@ -35,6 +28,3 @@ export function environmentOf(inherited: Env, { server, isDatabricks, variables 
   if (env['DATABRICKS_HOST']) env = without(env, DATABRICKS_LOGIN)
   return { ...env, DATABRICKS_CONFIG_PROFILE: profile }
 }
-
-const without = (env: Env, names: RegExp): Env =>
-  Object.fromEntries(Object.entries(env).filter(([name]) => !names.test(name)))

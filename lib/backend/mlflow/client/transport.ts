@@ -5,7 +5,7 @@ import { HTTP_ANSWER_MS } from '../../../http/limits.ts'
 import { orEnd } from '../../../http/way.ts'
 import { parseJson } from '../../../base/subprocess.ts'
 import type { Json } from '../../core-json.ts'
-import { failureOf, type Bridge } from './bridge.ts'
+import type { Bridge } from '../../python-client/bridge.ts'
 
 export class ClientTransport {
   readonly warning = ''
@@ -40,7 +40,7 @@ export class ClientTransport {
     const body = request.body ? Buffer.from(request.body).toString() : null
     const timeout = (HTTP_ANSWER_MS + (request.patienceMs ?? 0)) / 1000
     const reply = await this.bridge.ask('call', { method, path, body, timeout }, signal)
-    if ('error' in reply) return failureOf(reply.error)
+    if ('error' in reply) return this.bridge.failureOf(reply.error)
     const { status, headers, text } = reply.result as Pick<WholeAnswer, 'status' | 'headers' | 'text'>
     return { status, headers, text, body: parseJson<Json>(text), bytes: Buffer.from(text) }
   }
@@ -53,7 +53,7 @@ export async function callWhenReady(
   request: HttpRequest,
   signal: AbortSignal | null,
 ): Promise<WholeAnswer | Failure> {
-  const starting = failureOf({ kind: 'unsent', message: 'it is still starting' })
+  const starting = bridge.failureOf({ kind: 'unsent', message: 'it is still starting' })
   const failure = await (signal === null
     ? bridge.ready()
     : orEnd(signal, bridge.ready()).catch(() => starting))

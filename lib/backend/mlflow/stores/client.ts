@@ -10,7 +10,7 @@ import type { Connect, HttpClient, HttpRequest, WholeAnswer } from '../../../htt
 import { HTTP_RATE_MIN } from '../../../http/limits.ts'
 import type { Json } from '../../core-json.ts'
 import type { Outcome } from '../../port.ts'
-import { failureOf, type Bridge } from '../client/bridge.ts'
+import type { Bridge } from '../../python-client/bridge.ts'
 import { callWhenReady } from '../client/transport.ts'
 import type { MlflowRun } from '../run.ts'
 import { STORE_RESPONSE_MS, STORE_WAIT_MS_MAX } from './limits.ts'
@@ -72,7 +72,7 @@ export class ClientStore {
 
   private async exchange({ body }: HttpRequest, signal: AbortSignal): Promise<WholeAnswer | Failure> {
     const reply = await this.bridge.ask('upload', JSON.parse(body as string) as Json, signal)
-    if ('error' in reply && reply.error.kind !== 'invalid') return failureOf(reply.error)
+    if ('error' in reply && reply.error.kind !== 'invalid') return this.bridge.failureOf(reply.error)
     const [status, text] = 'error' in reply ? [400, reply.error.message] : [200, '']
     return { status, text, headers: {}, body: null, bytes: Buffer.from(text) }
   }

@@ -2,7 +2,7 @@
 import type { RunStatus } from '../../../record/run-status.ts'
 import type { BackendPlace } from '../../port.ts'
 import { environmentOf, requirementsOf, runFactsOf } from '../core-facts.ts'
-import { validAlertTitle } from '../core-names.ts'
+import { validAlertTitle, validTag } from '../core-names.ts'
 import { objectText } from './core-read.ts'
 
 const [METADATA, REQUIREMENTS] = ['wandb-metadata.json', 'requirements.txt']
@@ -34,6 +34,8 @@ export function variablesOf(
   }
   return Object.fromEntries(Object.entries(variables).filter(([, value]) => value.length > 0))
 }
+
+export const missingTag = (text: string): string => validTag(`rankzero: ${text}`)
 
 /** Their content by name. */
 export function metadataFilesOf(status: RunStatus, id: string): Record<string, string> {

@@ -17,7 +17,7 @@ import { releaseText } from './core-release.ts'
 import { isAsset } from './core-run-info.ts'
 import { firstPosition, recoveredPosition, type Position } from './position.ts'
 import { Sender, type Route } from './sender.ts'
-import { CallError, DeletedError } from './server.ts'
+import { CallError, DeletedError, type RunPath } from './server.ts'
 
 export interface FollowerOptions extends Route {
   /** Null: it is lost, so the server is asked. */
@@ -52,6 +52,7 @@ export class Follower {
   #ending: Promise<Outcome> | null = null
   #phase: 'waiting' | 'running' | 'ending' | 'closed' = 'waiting'
   #isInRound = false
+  #isReleased = false
   #marked = ''
   readonly #markedAxes = new Map<string, string>()
   #fault: string | null = null
@@ -161,7 +162,11 @@ export class Follower {
   passed(frontier: Frontier): void {
     if (this.#latest === null || this.#phase === 'closed') return
     const marking = this.#mark(frontier)
-    if (frontier.step === Infinity || this.#phase === 'ending') return
+    // The end of a run repeats its frontier while it waits for an artifact.
+    if (this.#isReleased || this.#phase === 'ending') return
+    this.#isReleased = frontier.step === Infinity
+    // A heartbeat would show a run as running again for which `sync` only has an artifact.
+    if (this.#isReleased && this.#sender?.position.ended != null) return
     // The project is part of a run's address, and `init()` names it after the launcher has opened the run.
     const { metrics, params, assets, counts, provenance } = this.#latest
     if (metrics.length + params.length > 0 || (assets ?? counts ?? provenance?.command) !== undefined) {
@@ -180,6 +185,25 @@ export class Follower {
     if (outcome === undefined) return { is: 'wait', afterMs: WANDB_LOOK_MS / 10 }
     this.#ending = null
     return outcome
+  }
+
+  /** Creates the run if necessary. */
+  path(): Promise<RunPath | Outcome> {
+    return this.#inTurn(async ({ position }) => present(position.path, 'the run is created first')).catch(
+      (error: unknown) => outcomeAtEnd(CallError.from(error), false),
+    )
+  }
+
+  /** Corrects the tag of a run that has ended without some of its files. */
+  async updateMissingFiles(): Promise<Outcome> {
+    if (this.#sender?.hasMissingTag !== true) return { is: 'done' }
+    return this.#inTurn(async (sender) => {
+      await sender.tellMissingFiles(this.#status)
+      await sender.save()
+      return null
+    })
+      .catch((error: unknown) => CallError.from(error))
+      .then((failure) => outcomeAtEnd(failure, false))
   }
 
   /** Something is undelivered, but W&B should not show the run as crashed. */
@@ -357,8 +381,11 @@ export class Follower {
     return this.#uploads
   }
 
-  #announceEnd(sender: Sender, status: string): Promise<void> {
-    return sender.announceEnd({ status, exitcode: exitCodeOf(status, this.#status) })
+  async #announceEnd(sender: Sender, status: string): Promise<void> {
+    await sender.announceEnd({ status, exitcode: exitCodeOf(status, this.#status) })
+    await sender
+      .tellMissingFiles({ ...this.#status, status })
+      .catch((error: unknown) => this.#failures.config.failed(CallError.from(error), monotonicMs()))
   }
 
   async #finish(status: string): Promise<Outcome> {

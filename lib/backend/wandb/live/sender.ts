@@ -11,6 +11,7 @@ import { join } from 'node:path'
 import { present } from '../../../base/assert.ts'
 import { monotonicMs } from '../../../base/clock.ts'
 import type { RunStatus } from '../../../record/run-status.ts'
+import { missingText } from '../../core-missing-files.ts'
 import type { BackendPlace } from '../../port.ts'
 import { runPathOf } from '../core-facts.ts'
 import { LOG_HEAD } from '../core-log.ts'
@@ -22,7 +23,7 @@ import { filesOf, fitted, pointsOf, split, STREAMS, type Stream } from './core-c
 import { History, type Line } from './core-history.ts'
 import { objectText, readRecord, type FileRecord } from './core-read.ts'
 import type { Rewind } from './core-release.ts'
-import { alertsAfter, isAsset, metadataFilesOf, variablesOf } from './core-run-info.ts'
+import { alertsAfter, isAsset, metadataFilesOf, missingTag, variablesOf } from './core-run-info.ts'
 import { StopButton } from './core-service.ts'
 import { writePosition, type Position } from './position.ts'
 import { Rewinder } from './rewinder.ts'
@@ -61,6 +62,8 @@ export class Sender {
   /** The alerts that the server has refused in this process. */
   refusedAlerts = { count: 0, message: '' }
   #isSaved = false
+  /** What the run lacked at its end. */
+  #missing: string | null = null
   /** Set once this process has given up the run. */
   #log: BackgroundLog | null = null
   /** What an earlier process has uploaded in the background. Read once the server has accepted our login. */
@@ -100,7 +103,9 @@ export class Sender {
   async tellRun(status: RunStatus): Promise<void> {
     const { place, server } = this.#route
     const { position } = this
-    const variables = this.#changed(variablesOf(status, place, this.history.axes))
+    const all = variablesOf(status, place, this.history.axes)
+    const tags = [...(all['tags'] ?? []), ...(this.#missing === null ? [] : [missingTag(this.#missing)])]
+    const variables = this.#changed({ ...all, ...((tags.length > 0 || 'tags' in position.told) && { tags }) })
     if (position.path === null || variables.length > 0) {
       const path = position.path ?? { ...runPathOf(status, place), ...(position.id && { run: position.id }) }
       // The same request would create a run again whose project was deleted.
@@ -118,6 +123,19 @@ export class Sender {
       position.told[name] = JSON.stringify(content)
       this.#isSaved = false
     }
+  }
+
+  /** The run on the server has the tag of `tellMissingFiles`. */
+  get hasMissingTag(): boolean {
+    return this.position.told['tags']?.includes(`"${missingTag('')}`) === true
+  }
+
+  /** Tags the run with what it lacks now, because its final status alone would suggest nothing. */
+  async tellMissingFiles(status: RunStatus): Promise<void> {
+    const { assets, versions } = status.backends.find(({ name }) => name === 'wandb') ?? {}
+    const pending = this.position.files.filter(isAsset).length
+    this.#missing = missingText({ assets: { ...assets, pending }, versions })
+    if (this.#missing !== null || this.hasMissingTag) await this.tellRun(status)
   }
 
   #changed<Value>(values: Record<string, Value>): [string, Value][] {

@@ -4,6 +4,7 @@ Nothing here raises but own_directory. lib/base/platform.ts does the same for No
 """
 import functools
 import os
+import re
 import stat
 from typing import List, Mapping, NamedTuple, Tuple, Union
 
@@ -38,6 +39,8 @@ class Facts(NamedTuple):
     """Inodes of the PID and network namespaces, which tell containers of one host apart; 0: unknown."""
     pbs_nodes: int = 0
     """How many hosts PBS_NODEFILE lists. It is read only if PALS has set no PMI_SIZE."""
+    rendezvous_port: str = ""
+    """The port in the options of a torchrun above that may restart its ranks; empty for its default."""
 
 
 def content_of(path: str) -> str:
@@ -147,7 +150,22 @@ def read_facts() -> Facts:
         found.append(ProcessFact(above, int(fields[19]) if known else proc_start(above), name))
         above = int(fields[1]) if known else 0
     namespaces = (pid_namespace(), _namespace_inode("net"))
-    return Facts(pid, proc_start(pid), boot_id(), os.getuid(), tuple(found), *namespaces, _pbs_nodes())
+    launcher = (_pbs_nodes(), _rendezvous_port(found))
+    return Facts(pid, proc_start(pid), boot_id(), os.getuid(), tuple(found), *namespaces, *launcher)
+
+
+def _rendezvous_port(above: List[ProcessFact]) -> str:
+    """As `rendezvousPort` in lib/logger/facts.ts."""
+    env = os.environ
+    if env.get("TORCHELASTIC_MAX_RESTARTS", "0") == "0":
+        return ""
+    commands = "\n".join(proc_file("%d/cmdline" % process.pid) for process in above)
+    option = re.search(r"\0--rdzv[-_]endpoint[=\0]([^\0]*)", commands)
+    endpoint = option[1] if option else env.get("PET_RDZV_ENDPOINT")
+    master = re.search(r"\0--master[-_]port[=\0](\d+)", commands)
+    found = re.search(r":(\d+)$", endpoint) if endpoint else master
+    port = found[1] if found else "" if endpoint else env.get("PET_MASTER_PORT", "")
+    return "" if port in ("29400", "29500") else port
 
 
 def _pbs_nodes() -> int:

@@ -30,14 +30,19 @@ def owner_of(run: Any, backend: str, chosen: str | None) -> str | None:
     return chosen
 
 
-def warn_if_ignored(run: Any, tracker: str, choices: Mapping[str, Any]) -> None:
-    """The choices are part of a run's first record, so a run that was already active lacks them."""
+def add_choices(run: Any, tracker: str, choices: Mapping[str, Any]) -> None:
+    """The choices are part of a run's first record. A run that was already active gets only the opt-outs."""
     lifecycle = vars(run).get("_lifecycle")
     opened = {} if lifecycle is None else lifecycle.facts.open
-    if not opened or opened["source"] == "child" or run.rank != 0:
-        return
     recorded = opened.get("choices", {})
-    if any(recorded.get(name) != value for name, value in choices.items()):
-        what = "entity and opt-outs are" if tracker == "wandb" else "workspace and log_* switches are"
-        why = "the run was already active, so the script's %s ignored. Start this tracker first" % what
+    new = {name: value for name, value in choices.items() if opened and recorded.get(name) != value}
+    opt_outs = {name: value for name, value in new.items() if name.endswith("Off")}
+    if opt_outs:
+        run._attachments.facts("opt-outs", tracker, lambda: {"choices": opt_outs})
+    if new and opened["source"] != "child" and run.rank == 0 and tracker != "mlflow":
+        where = "entity" if tracker == "wandb" else "workspace"
+        what = (
+            "its opt-outs hold only from now on" if new == opt_outs else "the script's %s is ignored" % where
+        )
+        why = "the run was already active, so %s. Start this tracker first" % what
         say_once(tracker, "destination", why)

@@ -14,3 +14,11 @@ LIVE_BYTES_PER_INTERVAL_S = 128 * 1024
 """A live file's interval grows by 1 s for this many copied bytes, so storage grows with the root of time."""
 TENSORBOARD_RESTART_TAGS = 8
 """The tags of a log directory that are compared with an earlier run. Each costs one small write."""
+LIGHTNING_POLL_S = 0.1
+"""How often a rank of a Lightning job looks for messages from rank 0."""
+LIGHTNING_POLLS_PER_S = 2000
+"""Large jobs look less often, so that their store answers no more than this."""
+LIGHTNING_MESSAGES_KEPT = 16_384
+"""Calls by which a rank can be ahead of rank 0, or behind it, without losing a value."""
+LIGHTNING_END_WAIT_S = 60
+"""How long a rank waits at the end of a fit or test for rank 0 to log its last values."""

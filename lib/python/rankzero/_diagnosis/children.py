@@ -26,6 +26,7 @@ def watch_children(parent: str) -> None:
         return
     when_imported("subprocess", lambda module: _watch(module.Popen, parent))
     when_imported("multiprocessing.popen_fork", lambda module: _watch(module.Popen, parent))
+    when_imported("multiprocessing.popen_forkserver", lambda module: _watch(module.Popen, parent))
 
 
 def _watch(popen: Any, parent: str) -> None:

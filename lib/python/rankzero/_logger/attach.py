@@ -34,6 +34,8 @@ class Attached(NamedTuple):
     """See `Continuation` in lib/record/run-state.ts."""
     stages_since: int | None = None
     """See `Attached` in lib/launch/selection/attach.ts."""
+    stored_key: str | None = None
+    """The key of a run that was found without one, as by its ID."""
 
 
 class Request(NamedTuple):
@@ -88,6 +90,7 @@ def _attached_of(answer: Mapping[str, Any], request: Request) -> Attached:
         answer.get("labels") or {},
         answer.get("continuation") or {},
         answer.get("stagesSince"),
+        stored_key=answer.get("storedKey"),
     )
 
 

@@ -19,6 +19,7 @@ from .pending_values import PendingValues
 from .recorder import PAYLOAD_BYTES_MAX, Recorder
 from .refusals import UNLOGGED_MAX, WHY_SHOWN_MAX
 from .steps import Steps, next_step, take
+from .summary import UNASSIGNED
 from .versions import NONE, Artifact, Assembled, artifact_body, failed_body, use_body
 
 if TYPE_CHECKING:
@@ -118,6 +119,9 @@ class Attachments:
         def write() -> bool:
             if not is_name(key):
                 return False
+            if value is UNASSIGNED:
+                self.assigned[key] = value
+                return recorder.payload(Kind.facts, {"unassigned": key})
             body = {"summary": plain({key: value}, partial(recorder.refusals.placeholder, "run.summary"))}
             if len(json_bytes(body)) > PAYLOAD_BYTES_MAX:
                 return False
@@ -228,6 +232,8 @@ class Attachments:
                 copy = policy != "immutable"
                 body.update(self._snapshot(name, body["path"], body.get("sharded"), copy, *more))
                 body["path"] = as_utf8(body["path"])
+            if isinstance(path, Assembled) and path.api:
+                body["api"] = path.api
         except Exception as error:
             failed = failed_body(name, step, self._fail("artifact", error))
             if failed is not None:

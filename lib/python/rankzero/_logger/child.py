@@ -21,7 +21,7 @@ class ChildRun(Run):
         self, rank: int, world_size: int, local_rank: int, node: str, begin: Callable[[], Run],
         on_end: Callable[[], None],
     ) -> None:
-        """`begin` opens the run that takes the records; it is called once at most."""
+        """`begin` opens the run that takes the records; it is called again only after `_let_go()`."""
         self.rank = rank
         self.world_size = world_size
         self.local_rank = local_rank
@@ -121,8 +121,8 @@ class ChildRun(Run):
     def define(self, /, *args: Any, **kwargs: Any) -> None:
         self._opened().define(*args, **kwargs)
 
-    def _define_default(self, metric: str, reduce: str) -> None:
-        self._opened()._define_default(metric, reduce)
+    def _declare(self, metric: str, **fields: Any) -> None:
+        self._opened()._declare(metric, **fields)
 
     def resume(self, /, *args: Any, **kwargs: Any) -> None:
         self._opened().resume(*args, **kwargs)
@@ -140,6 +140,13 @@ class ChildRun(Run):
         if self._target is not None:
             self._target.end(*args, **kwargs)
         self._on_end()
+
+    def _let_go(self) -> None:
+        """Lets the run end without this process. A later record opens another journal."""
+        with self._opening:
+            target, self._target = self._target, None
+        if target is not None:
+            target.end()
 
     def _refuse(self, cause: str, values: Mapping[str, Any]) -> None:
         self._opened()._refuse(cause, values)

@@ -166,8 +166,8 @@ class DeferredRun(ChildRun):
     def _name(self, /, *args: Any, **kwargs: Any) -> None:
         _deferred("name")(self, *args, **kwargs)
 
-    def _define_default(self, metric: str, reduce: str) -> None:
-        self.later(lambda run: run._define_default(metric, reduce))
+    def _declare(self, metric: str, **fields: Any) -> None:
+        self.later(lambda run: run._declare(metric, **fields))
 
     def _note_unlogged(self, name: str, why: str) -> None:
         self.later(lambda run: run._note_unlogged(name, why))

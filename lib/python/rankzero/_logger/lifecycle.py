@@ -146,7 +146,8 @@ class Lifecycle:
         self._exit: int | None = None
         """The status with which this process is about to exit, as a hook saw it."""
         self._error: dict[str, str] | None = None
-        self.is_interrupted = False
+        self.is_interrupted: Callable[[], bool] = bool
+        self._is_at_exit = False
         self._ending = False
         self._may_wait = True
         self._stop = threading.Event()
@@ -330,6 +331,7 @@ class Lifecycle:
                 return recorder.state._nested.append(self._finish_nested)
             if self._ending:
                 return
+            self._is_at_exit = at_exit
             self._stop_recording()
         self._close_journal(at_exit)
 
@@ -377,8 +379,10 @@ class Lifecycle:
                 body: dict[str, Any] = {"exit": exit} if signal is None else {"exit": None, "signal": signal}
                 if error is not None:
                     body["error"] = error
-                if self.is_interrupted:
+                if self.is_interrupted():
                     body["interrupted"] = True
+                if self._is_at_exit and exit == 0 and not self.facts.is_supervised():
+                    body["assumed"] = True
                 body["logged"] = self._journal.logged
                 body["refused"] = recorder.refusals.total
                 recorder.payload(Kind.end, body)

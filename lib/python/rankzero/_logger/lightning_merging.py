@@ -20,7 +20,7 @@ MONITORED = (
 SUMMED = (
     "by default, the ranks' values of an unsynchronized sum such as %r are added up, as with sync_dist=True. "
     "If the script has already summed a value over ranks, pass rank_zero_only=True to self.log(), or call "
-    "logger.experiment.define(NAME, reduce='mean')"
+    "rankzero.run.define(NAME, reduce='mean')"
 )
 CHANGED = (
     "this metric is logged with different reduce_fx, sync_dist or rank_zero_only arguments, but all its rows "
@@ -37,7 +37,13 @@ _declared: "WeakKeyDictionary[Run, dict[str, str]]" = WeakKeyDictionary()
 
 def log_merged(run: Run, metrics: Mapping[str, Any], step: int | None) -> None:
     """Logs the arguments of a logger's `log_metrics()`."""
-    reductions = _read_reductions(run, metrics)
+    log_reduced(run, metrics, step, read_reductions(run, metrics))
+
+
+def log_reduced(
+    run: Run, metrics: Mapping[str, Any], step: int | None, reductions: Mapping[str, Reduction]
+) -> None:
+    """Logs values, some of which have a reduction."""
     if not reductions:
         return run.log(dict(metrics), step=step)
     by_weight: dict[float | None, dict[str, Any]] = {}
@@ -60,7 +66,8 @@ def check_monitors(run: Run, trainer: Any) -> None:
         _warn_unreadable(run, error)
 
 
-def _read_reductions(run: Run, metrics: Mapping[str, Any]) -> dict[str, Reduction]:
+def read_reductions(run: Run, metrics: Mapping[str, Any]) -> dict[str, Reduction]:
+    """The reductions of the values that come from `self.log()`. Call it within a logger's `log_metrics()`."""
     try:
         call = logging_call()
         # The run's world size is 1 if the script opened it before Lightning started the other ranks.
@@ -79,7 +86,7 @@ def _declare(run: Run, name: str, reduce: str) -> None:
     if name not in declared:
         # A mean is declared too, because an earlier launch may have declared another reduction.
         declared[name] = reduce
-        run._define_default(name, reduce)
+        run._declare(name, defaultReduce=reduce)
         if reduce == "sum" and _prints_warnings(run):
             say_once("lightning", "reduce_fx='sum'", SUMMED % name)
     elif declared[name] != reduce and _prints_warnings(run):

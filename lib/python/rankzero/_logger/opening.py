@@ -19,7 +19,7 @@ from .._journal.deferred import open_journal
 from .._journal.files import JournalOptions
 from .._journal.writer import now_ms
 from .._media.assets import is_facts
-from .._rank import select_run
+from .._rank import pool_workers, select_run
 from .._rank.detect import DEFAULT_ROLE, Identity, Owner, format_owner
 from .._rank.launchers import POD_SOURCES
 from .._rank.owner import leave_mark
@@ -95,7 +95,7 @@ def open_worker(
     owner = Owner(
         facts.pid, identity.rank, identity.world_size, identity.local_rank, meeting,
         journal.instance, place.job, named, settings.dir, identity.role, identity.pool, found.last_step,
-        place.config,
+        place.config, _key_of(env, place, settings, found),
     )
     # Programs that this process starts belong to its active run.
     is_separate = bool(options.get("is_separate"))
@@ -123,7 +123,7 @@ def open_worker(
         _described(settings, options["tags"], say), settings.exit_timeout_ms, is_pod,
         lambda: supervised and is_supervised(env), leave,
     ), journal, keeper)
-    opened.role, opened._where, opened._has_own_id = identity.role, place, is_own
+    opened.role, opened.key, opened._where, opened._has_own_id = identity.role, owner.key, place, is_own
     if meeting == env.get("RANKZERO_MEETING"):
         # The --name of `rankzero run` overrides the script's.
         opened._display_name = env.get("RANKZERO_RUN_NAME") or opened._display_name
@@ -134,11 +134,18 @@ def open_worker(
         opened._separate = owner
     else:
         opened._mark_above, opened._mark = before, owner
+        pool_workers.tell(owner)
         _follow_training(opened, origin, env, options["purpose"].is_lazy)
     capture = options["capture"]
     opened._lifecycle.start(bool(capture), capture is None and not is_separate and output.is_automatic(env))
     exit_hooks.watch(opened)
     return opened
+
+
+def _key_of(env: Mapping[str, str], place: Where, settings: Settings, found: Attached) -> Optional[str]:
+    """The --key of `rankzero run` overrides the script's."""
+    flag = env.get("RANKZERO_RUN_KEY") if place.is_first else None
+    return flag or found.labels.get("key") or settings.key or found.stored_key
 
 
 def _follow_training(run: WorkerRun, origin: Mapping[str, Any], env: Dict[str, str], is_lazy: bool) -> None:
@@ -169,10 +176,12 @@ def _release(run: WorkerRun, on_end: Callable[[], None]) -> None:
     exit_hooks.forget_ended()
 
 
-def open_child(who: Who, owner: Owner, options: Mapping[str, Any], since: float) -> WorkerRun:
+def open_child(
+    who: Who, owner: Owner, options: Mapping[str, Any], more: Optional[Mapping[str, Any]] = None
+) -> WorkerRun:
     """A further journal of the parent's run, for the parent's rank. Nobody waits for it at the exit.
 
-    `since` is the time of its fork or its `init()`, which may be long before its first record.
+    `more` has further fields of its origin.
     """
     env, _, identity, node, _, say = who
     cli = _find_cli(env, say)
@@ -187,14 +196,14 @@ def open_child(who: Who, owner: Owner, options: Mapping[str, Any], since: float)
         # A pool has no fixed ranks to share, so the child of a pool process is one more member.
         **_membership(owner.role, owner.pool), **({} if owner.pool else {"shared": True}),
         **({"job": job} if job != owner.meeting else {}),
-        "parent": owner.instance,
+        "parent": owner.instance, **(more or {}),
         **({"launch": env["RANKZERO_SUPERVISOR"]} if is_supervised(env) else {}),
     }
     journal = open_journal(JournalOptions(origin, env, OVERFLOW_CAP_BYTES, 1, CHILD_RING_BYTES, say))
     keeper = AgentKeeper(journal, KeeperOptions(
         cli, job, None, directory, env, now_ms() + BEAT_STALE_MS, say, lambda: True,
     ))
-    body: Dict[str, Any] = {"source": "child", "since": since}
+    body: Dict[str, Any] = {"source": "child"}
     # Data loader workers repeat their parent's init(), which has warned already.
     config = _config_of(options.get("config"), lambda line: None)
     if config:
@@ -205,7 +214,7 @@ def open_child(who: Who, owner: Owner, options: Mapping[str, Any], since: float)
         {"tags": tags} if tags else {}, EXIT_TIMEOUT_MS, False, lambda: True,
         lambda exit: exit_hooks.forget_ended(),
     ), journal, keeper)
-    opened.role = owner.role
+    opened.role, opened.key = owner.role, owner.key
     _continue(opened, owner.last_step is not None, owner.last_step, None)
     opened._states = States(Place(
         journal.instance, owner.meeting, owner.role, owner.rank, owner.world_size, directory
@@ -250,6 +259,7 @@ def _origin(who: Who, directory: str, cli: Optional[List[str]]) -> Dict[str, Any
         "dir": directory, "cli": json.dumps([as_utf8(part) for part in cli]) if cli is not None else "",
         "rewindRules": 3,
         "propagatesNonfinite": True,
+        "mergeRules": 2,
     }
 
 

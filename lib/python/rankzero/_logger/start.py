@@ -9,7 +9,7 @@ import os
 import re
 import sys
 import threading
-from typing import Any, Callable, Dict, Mapping, Optional, Sequence, Union
+from typing import Any, Callable, Dict, Mapping, Optional, Sequence, TypeGuard, Union
 
 from .._base import active_run
 from .._base.messages import say_line
@@ -18,8 +18,7 @@ from .._base.settings import is_disabled, read_settings
 from .._base.texts import as_utf8
 from .._base.values import plain
 from .._journal import forks
-from .._journal.writer import now_ms
-from .._rank import select_run
+from .._rank import pool_workers, select_run
 from .._rank.detect import (
     ARGUMENT, DEFAULT_ROLE, SINGLE, TOO_LARGE, Explicit, Identity, Owner, identify, is_owned_tuple,
     parse_owner, unexplained_conflicts,
@@ -49,13 +48,14 @@ from .placement_notes import placement_note
 from .resuming import resume_request
 from .stages import Stage
 from .status_file import read_status
-from .worker_run import WorkerRun
+from .worker_run import AUTOMATIC, WorkerRun
 
 OF_A_RUN = ("RANKZERO_RUN", "RANKZERO_MEETING", "RANKZERO_SUPERVISOR", "RANKZERO_HEAD")
 """What a supervisor tells its children of its run: void together."""
 NAMED = ("project", "name", "key", "group", "notes", "dir")
 """What init() may be given, and the launch may say otherwise."""
 
+_has_superseded = False
 _opening = threading.RLock()
 
 
@@ -82,8 +82,10 @@ def init(
 ) -> Run:
     """Starts a run, or returns the active one. Call it on every rank.
 
-    After `end()`, the next call starts a new run. Under `rankzero run`, flags and environment variables
-    override `project`, `name`, `key`, `group`, `notes` and `dir`; otherwise these arguments win.
+    After `end()`, the next call starts a new run. With a world size of 1, so does a call from the same line
+    with another `config` or `name`, once the script has logged values. Under `rankzero run`, flags and
+    environment variables override `project`, `name`, `key`, `group`, `notes` and `dir`; otherwise these
+    arguments win.
 
     In a child process, such as a data loader worker, it returns the parent's run, and values count for the
     parent's rank. A child or thread that passes a different `project`, `name`, `key` or `config` gets its own
@@ -127,17 +129,22 @@ def init(
         RankzeroError: `rank`, `world_size` and `local_rank` are inconsistent, `world_size` exceeds 2^20,
             `role` is not a valid name, `mesh` does not match the world size, or `resume` cannot be satisfied.
     """
-    return _active_or_new(dict(locals()))
+    return _active_or_new(dict(locals()), trials.site_of_caller())
 
 
-def _active_or_new(options: Dict[str, Any]) -> Run:
+def _active_or_new(options: Dict[str, Any], site: Optional[trials.Site] = None) -> Run:
     forks.check()
     with _opening:
+        _follow_parent()
         run: Optional[Run] = active_run.of_thread() or active_run.opened
         if run is None:
-            run = active_run.opened = _opened(options)
+            run = active_run.opened = _opened(options, site)
         elif run._call is not None and trials.is_thread_trial(options, run._call, run.world_size):
             run = init_trial(**options)
+            run._call = run._call._replace(site=site)
+        elif trials.repeats(options, site, run._call) and _is_single_training(run):
+            _supersede(run)
+            run = _active_or_new(options, site)
         elif run._is_anonymous and isinstance(run, WorkerRun) and _given(options) != _given({}):
             run._is_anonymous, run._given = False, _given(options)
             late_arguments.apply(run, options)
@@ -147,10 +154,50 @@ def _active_or_new(options: Dict[str, Any]) -> Run:
         return run
 
 
-def _opened(given: Mapping[str, Any]) -> Run:
+def _is_single_training(run: Run) -> TypeGuard[WorkerRun]:
+    """Whether this process is the run's only rank, and its script has logged or assigned a value."""
+    if not isinstance(run, WorkerRun) or run.world_size > 1 or run._call.options["rank"] == "auto":
+        return False
+    has_metrics = run._shapes.steps.has_any(AUTOMATIC) or bool(run._pending.calls)
+    return has_metrics or run._attachments.steps.has_any() or bool(run._attachments.assigned)
+
+
+def _supersede(run: WorkerRun) -> None:
+    """Ends a run that the script has not ended, and so may still log to."""
+    global _has_superseded
+    if not _has_superseded:
+        say_line(0, "init() was called from the same line with another config or name, so it starts a new "
+                 "run. To continue the open run instead, use rankzero.run.")
+    _has_superseded, owner = True, run._separate or run._mark
+    run.end()
+
+    def begin() -> Run:
+        assert owner is not None, "the run of a rank has a mark"
+        late = open_child(_who({}, Explicit()), owner, {})
+        late._separate = owner
+        return late
+
+    heir = ChildRun(run.rank, run.world_size, run.local_rank, run.node, begin, exit_hooks.forget_ended)
+    heir._parent, heir._assigned, run._heir = run, dict(run._attachments.assigned), heir
+
+
+def _follow_parent() -> bool:
+    """Returns whether this is a pool's worker whose parent has just begun another run."""
+    view: Optional[ChildRun] = active_run.inherited
+    if active_run.get() is not view or (mark := pool_workers.newer_mark()) is None:
+        return False
+    with _opening:
+        if view is not None:
+            view._let_go()
+        active_run.opened = active_run.inherited = None
+        leave_mark(mark)
+    return True
+
+
+def _opened(given: Mapping[str, Any], site: Optional[trials.Site] = None) -> Run:
     code = init.__wrapped__.__code__  # type: ignore[attr-defined]
     options = {**dict.fromkeys(code.co_varnames[:code.co_argcount]), **given}
-    call = trials.call_of(options)
+    call = trials.call_of(options)._replace(site=site)
     run = _start({**options, "purpose": purpose.current()}, call.config)
     if options["config"] is not None:
         run._config = Config(options["config"], run.params)
@@ -195,13 +242,27 @@ def current() -> Optional[Run]:
     """The open run of this process, or of its parent if that forked it; None: there is none."""
     forks.check()
     run: Optional[Run] = active_run.get()
-    return run
+    return of_parent() if run is active_run.inherited and _follow_parent() else run
+
+
+def of_parent() -> Optional[Run]:
+    """The run of the parent whose rank this process shares, also if it was not forked; None without one."""
+    if OWNER_VARIABLE not in with_mark(os.environ):
+        return None
+    with _opening:
+        who = _who({}, Explicit())
+        owner = parse_owner(who.env, who.facts)
+        if owner is None or owner.pid == who.facts.pid or is_disabled(None, who.env, who.say):
+            return None
+        is_child = _has_its_rank(owner, who.identity) and not is_separate_from(owner, who.identity)
+        return _child_of(who, owner, {}, "") if is_child else None
 
 
 def in_child(rank: int, world_size: int, local_rank: int, node: str, name: str = "") -> Run:
     """A run that was sent to another process: there it is the child's view of it, if that is a child."""
     forks.check()
     with _opening:
+        _follow_parent()
         run: Optional[Run] = active_run.opened
         if run is not None:
             return run
@@ -246,20 +307,20 @@ def _forget(run: Optional[Run]) -> Optional[Run]:
     active_run.opened = None
     select_run.forget()
     parent = os.getppid()
-    since = now_ms()
     separate: Optional[Owner] = getattr(run, "_separate", None)
+    mark: Optional[Owner] = getattr(run, "_mark", None)
 
     def begin() -> Run:
         who = _who({}, Explicit())
         # The parent may be gone by now.
-        owner = separate or parse_owner(who.env, who.facts._replace(pid=parent))
-        return SilentRun(0, 1, 0, "") if owner is None else open_child(who, owner, {}, since)
+        owner = separate or mark or parse_owner(who.env, who.facts._replace(pid=parent))
+        return SilentRun(0, 1, 0, "") if owner is None else open_child(who, owner, {})
 
     heir: Optional[Run] = active_run.inherited
     if run is not None:
         close = _closer({"is_separate": separate})
         heir = ChildRun(run.rank, run.world_size, run.local_rank, run.node, begin, close)
-        heir.role, heir.resumed, heir.last_step = run.role, run.resumed, run.last_step
+        heir.role, heir.key, heir.resumed, heir.last_step = run.role, run.key, run.resumed, run.last_step
         heir._display_name = run._known_name()
         heir._parent, heir._config = run, Config(run._config, heir.params)
         if separate is None:
@@ -322,8 +383,12 @@ def _disabled(who: Who, options: Mapping[str, Any]) -> Run:
     job = meeting_id(who.env, who.facts, identity).meeting
     place = (identity.rank, identity.world_size, identity.local_rank, who.node)
     run = DisabledRun(*place, _closer(options), job)
-    run.role = identity.role
+    run.role, run.key = identity.role, _key_of(who, options)
     return run
+
+
+def _key_of(who: Who, options: Mapping[str, Any]) -> Optional[str]:
+    return read_settings({"key": options.get("key")}, who.env, lambda line: None).key
 
 
 def _with_mesh(who: Who, mesh: Any) -> Who:
@@ -355,8 +420,9 @@ def _who(options: Mapping[str, Any], explicit: Explicit) -> Who:
     role = role_of(options.get("role"), env, parse_owner(env, facts))
     identity = identify(env, facts, Explicit(0, 1) if pool else explicit)._replace(role=role, pool=pool)
     # Of a pod's variables, too: torch.multiprocessing.spawn may have started several ranks in it.
-    known = ask_initialised() if identity.source in (SINGLE, TORCH_ENV) else None
-    if known is not None:
+    is_guess = identity.source == "pals" and "PMI_SIZE" not in env
+    known = ask_initialised() if is_guess or identity.source in (SINGLE, TORCH_ENV) else None
+    if known is not None and not (is_guess and known.world_size == identity.world_size):
         local = known.rank if known.local_rank is None else known.local_rank
         identity = identity._replace(
             source=known.source, launcher=known.source, rank=known.rank, world_size=known.world_size,
@@ -387,13 +453,12 @@ def _child_of(who: Who, owner: Owner, options: Mapping[str, Any], config: str) -
     is_parents = not is_program and not is_trial
     if is_parents and heir is not None:
         return heir
-    since = now_ms()
 
     def begin() -> Run:
         # A fork may have come since.
         me = who if who.facts.pid == os.getpid() else _who(options, Explicit())
         if is_parents:
-            return open_child(me, owner, options, since if me is who else now_ms())
+            return open_child(me, owner, options)
         me.say("this process specifies a different run than its parent process, "
                "so it logs to a separate run.")
         if is_trial:
@@ -406,7 +471,7 @@ def _child_of(who: Who, owner: Owner, options: Mapping[str, Any], config: str) -
     if is_trial or (is_program and continues):
         return begin()  # It may raise, which log() must not. A trial has a rank of its own.
     child = ChildRun(owner.rank, owner.world_size, owner.local_rank, who.node, begin, _closer(options))
-    child.role = owner.role
+    child.role, child.key = owner.role, owner.key if is_parents else _key_of(who, options)
     if is_parents:
         child.resumed, child.last_step = owner.last_step is not None, owner.last_step
         child._first_step = 0 if owner.last_step is None else owner.last_step + 1

@@ -109,11 +109,16 @@ class Bests:
                 history.pop()
 
 
+UNASSIGNED: Any = object()
+"""Assigning it withdraws a key's value, so that the metric of that name shows again."""
+
+
 class Summary(Mapping[str, Any]):
     """The last value of each metric that this process logged, and the values that it assigned.
 
     `run.summary["test/acc"] = 0.93` stores a result with the run. An assigned value takes precedence over a
-    metric of the same name. Keys can also be read and assigned as attributes.
+    metric of the same name, and the ranks' numbers are reduced like logged ones. Keys can also be read and
+    assigned as attributes.
     """
 
     def __init__(
@@ -189,7 +194,7 @@ class Summary(Mapping[str, Any]):
         for layout, record in sorted(records, key=lambda each: _order_of(each[1])):
             numbers = struct.unpack_from("<%dd" % layout.count, record, len(record) - 8 * layout.count)
             values.update(zip(layout.names, numbers))
-        return {**values, **self._assigned}
+        return {**values, **{key: one for key, one in self._assigned.items() if one is not UNASSIGNED}}
 
 
 def _order_of(record: bytes) -> tuple[int, float]:

@@ -1,4 +1,4 @@
-"""Whether a call of `init()` in a child process or thread starts a trial, or joins the open run."""
+"""Whether a further call of `init()`, also in a child or thread, starts a trial or joins the open run."""
 
 import sys
 import threading
@@ -9,6 +9,9 @@ from .._base.values import plain
 from .._rank.detect import ARGUMENT, Identity
 from .._rank.job import named_of, names_another, plain_config_digest
 
+Site = tuple[str, int]
+"""A file and a line."""
+
 
 class Call(NamedTuple):
     """The call that opened a run."""
@@ -17,6 +20,8 @@ class Call(NamedTuple):
     config: str
     """See `config_digest`; the script may have changed the config since."""
     thread: threading.Thread
+    site: Site | None = None
+    """None if a drop-in or an integration has made the call."""
 
 
 def call_of(options: Mapping[str, Any]) -> Call:
@@ -46,6 +51,25 @@ def is_thread_trial(options: Mapping[str, Any], opener: Call, world_size: int) -
         return True
     are_peers = threading.main_thread() not in (mine.thread, opener.thread) and opener.thread.is_alive()
     return are_peers and world_size == 1 and opener.options.get("rank") != "auto"
+
+
+def site_of_caller() -> Site | None:
+    """Call it from `init()`."""
+    # Above this function, init() and its decorator. A thread or an exit handler may start with init().
+    frame = sys._getframe(2).f_back
+    if frame is None or str(frame.f_globals.get("__name__")).partition(".")[0] == "rankzero":
+        return None
+    return frame.f_code.co_filename, frame.f_lineno
+
+
+def repeats(options: Mapping[str, Any], site: Site | None, opener: Call | None) -> bool:
+    """Whether the line that opened the run now asks for another training, as in a loop without `end()`."""
+    if site is None or opener is None or site != opener.site:
+        return False
+    is_renamed = names_another(
+        named_of({"name": options["name"]}), named_of({"name": opener.options["name"]})
+    )
+    return is_renamed or call_of(options).config not in ("", opener.config)
 
 
 def is_child_trial(config: str, parents: str) -> bool:

@@ -72,6 +72,8 @@ class Assembled:
 
     references: Sequence[dict[str, Any]] = ()
     is_read_in_place = False
+    api: str | None = None
+    """The tracker whose backend must get the version."""
 
     def on_fallback(self) -> None:
         self.is_read_in_place = True

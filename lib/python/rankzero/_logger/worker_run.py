@@ -88,7 +88,7 @@ def _public(method: Method) -> Method:
 
 class WorkerRun(Run, RunState):
     _heir: Optional[Run] = None
-    """Set in a forked child. log() looks at it only on its slow path."""
+    """Set in a forked child, and once `init()` has ended the run. log() looks at it on its slow path."""
     _separate: Optional[Owner] = None
     """For a run of `init_separate()`, what a forked child needs to log to it."""
     _mark_above: Optional[str] = None
@@ -215,7 +215,7 @@ class WorkerRun(Run, RunState):
     def _log_any(self, values: Any, more: Sequence[Any], step: Any, weight: Any, odd: Dict[str, Any]) -> None:
         """Converts the values, checks the names if they are new, and writes as many records as needed."""
         recorder = self._recorder
-        if recorder.detached:
+        if recorder.detached or self._heir is not None:
             heir: Any = self._heir
             if heir is not None:
                 heir.log(values, *more, step=step, weight=weight, **odd)
@@ -319,10 +319,10 @@ class WorkerRun(Run, RunState):
         self._recorder.submit("define", metric, write)
 
     @_fork_aware
-    def _define_default(self, metric: str, reduce: str) -> None:
+    def _declare(self, metric: str, **fields: Any) -> None:
         # Unlike define(), it does not wait for pending values: it applies to all rows of the launch.
         if is_name(metric) and not self._recorder.ended:
-            body = {"metric": metric, "defaultReduce": reduce}
+            body = {"metric": metric, **fields}
             self._recorder.submit("define", metric, lambda: self._recorder.payload(Kind.define, body))
 
     @_public
@@ -558,7 +558,7 @@ class WorkerRun(Run, RunState):
         self._step_facts.note_repeated(name)
 
     @_fork_aware
-    def _set_interrupted(self, is_interrupted: bool) -> None:
+    def _set_interrupted(self, is_interrupted: Callable[[], bool]) -> None:
         self._lifecycle.is_interrupted = is_interrupted
 
     @_fork_aware

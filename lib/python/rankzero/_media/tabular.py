@@ -19,11 +19,11 @@ from .._base.fields import fields_of
 from .._base.format import json_bytes
 from .._base.limits import ASSET_BYTES_MAX
 from .._base.texts import decode_file
+from .csv_numbers import Text, clean_numbers, without_blank_lines, without_spacing
 
 FORMULA = re.compile(r"'*[\s\ufeff]*[=+\-@＝＋－＠]")
 NUMBER = re.compile(r"[-+]?(Infinity|(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?)", re.I | re.A)
 """As in lib/record/csv.ts."""
-DECIMAL = re.compile(r"[-+]?\d+(,\d+)?(e[-+]?\d+)?|nan|", re.I | re.A)
 QUOTED = re.compile('["\r\n]')
 SAMPLED_ROWS = 20
 DELIMITERS = {".csv": ",", ".tsv": "\t"}
@@ -179,8 +179,10 @@ def _read_file(path: str) -> Iterable[list[str]]:
 def _read_text(text: str, usual: str) -> Iterable[list[str]]:
     hint = re.match(r"sep=([,;\t])\r?\n", text)
     delimiter = hint[1] if hint else _delimiter_of(text) if usual == "," else usual
-    rows = _read_csv(text[hint.end() :] if hint else text, delimiter)
-    return _with_decimal_points(list(rows)) if delimiter == ";" else rows
+    body = without_spacing(text[hint.end() :] if hint else text, delimiter)
+    rows = without_blank_lines(list(_read_csv(body, delimiter)))
+    clean_numbers(rows, delimiter)
+    return rows
 
 
 def _delimiter_of(text: str) -> str:
@@ -188,22 +190,13 @@ def _delimiter_of(text: str) -> str:
     candidates = []
     for delimiter in "\t;,":
         try:
-            widths = [len(row) for row in islice(_read_csv(text, delimiter), SAMPLED_ROWS)]
+            rows = islice(_read_csv(without_spacing(text, delimiter), delimiter), SAMPLED_ROWS)
+            widths = [len(row) for row in rows if len(row) > 1 or row[0].strip()]
         except ValueError:
             continue
         if widths and widths[0] > 1:
             candidates.append((delimiter, len(set(widths)) == 1))
     return next((one for one, is_even in candidates if is_even), candidates[-1][0] if candidates else ",")
-
-
-def _with_decimal_points(rows: list[list[str]]) -> list[list[str]]:
-    """Semicolons go with decimal commas. A column of other text keeps its commas."""
-    texts = {at for row in rows[1:] for at, cell in enumerate(row) if not DECIMAL.fullmatch(cell)}
-    for row in rows:
-        for at, cell in enumerate(row):
-            if at not in texts and DECIMAL.fullmatch(cell):
-                row[at] = cell.replace(",", ".")
-    return rows
 
 
 def _decode(content: bytes) -> str:
@@ -240,6 +233,8 @@ def _cells(values: Sequence[Any], delimiter: str) -> list[str]:
 
 
 def _cell(value: Any, delimiter: str) -> str:
+    if type(value) is Text:
+        return '"%s"' % value
     if type(value) is not str:
         value = _scalar(value)
         if value is None:

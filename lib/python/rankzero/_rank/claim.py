@@ -63,6 +63,8 @@ def start_of(env: Env, facts: Facts, identity: Identity, is_supervised: bool) ->
     process = "%d %d" % (above.pid, above.start) if above and above.name != "slurmstepd" else ""
     directory = env.get("TORCHELASTIC_ERROR_FILE", "").rpartition("/attempt_")[0] if is_elastic else ""
     count = env.get("TORCHELASTIC_RESTART_COUNT", "")
+    # With --virtual-local-rank, LOCAL_RANK is always 0. RANK changes when torchrun numbers its nodes anew.
+    slot = identity.rank % (local or identity.world_size)
     return {
         "id": launch_id,
         "master": "" if launch_id else master_of(env),
@@ -70,7 +72,7 @@ def start_of(env: Env, facts: Facts, identity: Identity, is_supervised: bool) ->
         "node": 0 if local == identity.world_size else identity.node_rank,
         "nodes": _nodes_of(env, identity._replace(local_world_size=local), is_supervised),
         "restarts": int(count) if re.fullmatch("[0-9]{1,9}", count) else 0 if is_elastic else None,
-        "worker": f"{identity.local_rank} {_worker_below(above, facts)}" if is_elastic and above else "",
+        "worker": f"{slot} {_worker_below(above, facts)}" if is_elastic and above else "",
         "elastic": bool(launch_id) and elastic_launch_of(env, identity) is not None,
     }
 

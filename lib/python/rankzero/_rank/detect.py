@@ -3,6 +3,7 @@
 Invariants: a tuple comes from one source as a whole; 0 <= rank < world size. Conflicts and rejected sources
 are data, nothing is printed.
 """
+import re
 import operator
 from typing import Any, List, Mapping, NamedTuple, Optional, Tuple, Union
 
@@ -230,13 +231,16 @@ class Owner(NamedTuple):
     """Of the run that it resumed."""
     config: str = ""
     """A digest of `init(config=)`."""
+    key: Optional[str] = None
+    """`run.key`."""
 
 
 def format_owner(owner: Owner) -> str:
     """See lib/rank/owner.ts for the format."""
     role = "" if owner.role == DEFAULT_ROLE else owner.role
     last = "" if owner.last_step is None else str(owner.last_step)
-    member = "@".join((owner.instance, role, "pool" * owner.pool, last, owner.config))
+    key = (owner.key or "").encode("utf-8", "replace").hex()
+    member = "@".join((owner.instance, role, "pool" * owner.pool, last, owner.config, key))
     owner = owner._replace(instance=member.rstrip("@"))
     return "%d:%d:%d:%d:%s:%s:%s:%s:%s" % owner[:9]
 
@@ -251,10 +255,11 @@ def parse_owner(env: Env, facts: Facts) -> Optional[Owner]:
     if not near:
         return None
     meeting, member, job, named, directory = parts[4:]
-    instance, role, pool, last, config = (member.split("@") + [""] * 4)[:5]
+    instance, role, pool, last, config, key = (member.split("@") + [""] * 5)[:6]
     return Owner(
         pid, rank, world, local, meeting, instance, job, named, directory, role or DEFAULT_ROLE,
         pool == "pool", int(last) if last.isascii() and last.isdigit() and len(last) <= 16 else None, config,
+        bytes.fromhex(key).decode("utf-8", "replace") if re.fullmatch("([0-9a-f]{2})+", key) else None,
     )
 
 

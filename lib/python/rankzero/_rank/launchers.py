@@ -128,7 +128,14 @@ def _not_our_worker(env: Env, facts: Facts) -> Optional[str]:
 
 
 def _pals_world(env: Env, facts: Facts) -> int:
-    return (whole_number(env.get("PALS_LOCAL_SIZE")) or 0) * facts.pbs_nodes
+    if "PALS_WORLD_SIZE" in env:
+        return whole_number(env["PALS_WORLD_SIZE"]) or 0
+    guess = (whole_number(env.get("PALS_LOCAL_SIZE")) or 0) * facts.pbs_nodes
+    exported = whole_number(env.get("WORLD_SIZE")) or 0
+    rank = env.get("PALS_RANKID")
+    # A launcher below PALS sets WORLD_SIZE for its own workers.
+    is_nested = "TORCHELASTIC_RUN_ID" in env or env.get("RANK", rank) != rank
+    return exported if not is_nested and (whole_number(rank) or 0) < exported <= guess else guess
 
 
 def _without_pals_size(env: Env, facts: Facts) -> Optional[str]:

@@ -22,7 +22,7 @@ STRANGERS = frozenset((
     "supervisord", "make", "xargs", "parallel", "npm",
 ))
 """Never a launch of ours: they start unrelated jobs side by side."""
-INTERPRETER = r"^(python[0-9.]*|pt_main_thread|node|MainThread)$|\.py$"
+INTERPRETER = r"^(python[0-9.]*t?|pt_main_thread|node|(node-)?MainThread)$|\.py$"
 """PID 1 also adopts unrelated orphans, so it counts only under the name of a training script."""
 UNNAMED_RENDEZVOUS = r"none|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 """What torchrun uses without `--rdzv-id`, and with `--standalone`."""
@@ -105,8 +105,10 @@ def _elastic_id(env: Env, facts: Facts, identity: Identity) -> str:
     An elastic job can still gain nodes, and then gets a second run. See `elasticId` in meeting.ts.
     """
     name, launcher = env.get("TORCHELASTIC_RUN_ID", ""), launcher_above(facts)
-    if env.get("TORCHELASTIC_MAX_RESTARTS") != "0" or re.fullmatch(UNNAMED_RENDEZVOUS, name):
+    if re.fullmatch(UNNAMED_RENDEZVOUS, name):
         return name
+    if env.get("TORCHELASTIC_MAX_RESTARTS") != "0" and facts.rendezvous_port != "0":
+        return "%s %s" % (name, facts.rendezvous_port) if facts.rendezvous_port else name
     if launcher is None or not _has_all_ranks(identity):
         return "%s %s" % (name, env.get("MASTER_PORT", ""))
     return "%s %s" % (name, _spelled(launcher, facts))

@@ -13,10 +13,10 @@ from .process import start_command
 FLOATS = ("value", "mean", "min", "max", "std", "sum", "median", "p95", "last")
 
 
-def events_of(arguments: list[str]) -> Generator[dict[str, Any], None, None]:
+def events_of(arguments: list[str], run_list: int | None = None) -> Generator[dict[str, Any], None, None]:
     argv = [*command_of("follow a run"), "export", "--follow", "--until-eof", *map(encodable, arguments)]
     printed: list[bytes] = []
-    with start_command(argv, subprocess.PIPE) as process:
+    with start_command(argv, subprocess.PIPE, run_list) as process:
         assert process.stdout is not None
         # A daemon thread, so that an unfinished generator does not keep Python from exiting.
         listener = Thread(target=printed.extend, args=(getattr(process.stderr, "raw", ()),), daemon=True)

@@ -26,18 +26,18 @@ _idle: dict[int, "ReaderProcess"] = {}
 
 
 def start_command(
-    argv: list[str], stderr: int | None, replies: int | None = None
+    argv: list[str], stderr: int | None, fd: int | None = None, has_stdout: bool = True
 ) -> "subprocess.Popen[bytes]":
     """With pipes for stdin and stdout, and in a session of its own, which Ctrl-C does not reach.
 
-    With the descriptor `replies`, it inherits that and stdout.
+    It inherits the descriptor `fd`. Unless `has_stdout`, it writes to our stdout.
     """
     try:
         process = subprocess.Popen(
             argv,
             stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE if replies is None else None,
-            pass_fds=() if replies is None else (replies,),
+            stdout=subprocess.PIPE if has_stdout else None,
+            pass_fds=() if fd is None else (fd,),
             stderr=stderr,
             start_new_session=True,
         )

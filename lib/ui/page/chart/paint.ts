@@ -166,7 +166,7 @@ function paintMarks(plot: uPlot, lines: readonly Line[], width: number, foot: nu
   ctx.textAlign = 'left'
   ctx.textBaseline = 'top'
   for (const { id, colour, marks } of lines) {
-    for (const { x, kind } of marks.toSorted((a, b) => a.x - b.x)) {
+    for (const { x, kind } of marks.toSorted((a, b) => a.x - b.x || a.kind.localeCompare(b.kind))) {
       const left = Math.floor(plot.valToPos(x, 'x')) + 0.5
       if (left < 0 || left > width + 1 || painted.has(`${id} ${left}`)) continue
       painted.add(`${id} ${left}`)

@@ -225,7 +225,8 @@ def _note_params(experiment: Experiment, estimator: Any) -> None:
 
 def _log_params(experiment: Experiment, estimator: Any) -> None:
     _note_params(experiment, estimator)
-    experiment._sdk.add_params({name: shown(one) for name, one in _inner_params.items()}, experiment.context)
+    allowed = experiment._automatic_params("scikit-learn", _inner_params)
+    experiment._sdk.add_params({name: shown(one) for name, one in allowed.items()}, experiment.context)
     _inner_params.clear()
 
 

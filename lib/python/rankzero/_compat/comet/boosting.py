@@ -27,7 +27,7 @@ def xgboost_callback(experiment: Any, params: Any) -> Any:
     def add_params(values: Mapping[str, Any]) -> None:
         if experiment.auto_param_logging:
             given = {name: one for name, one in values.items() if one is not None}
-            labels.add_params(given, experiment.context)
+            labels.add_params(experiment._automatic_params("xgboost", given), experiment.context)
 
     class Callback(xgboost.callback.TrainingCallback):  # type: ignore[name-defined,misc]
         rounds = 0
@@ -64,7 +64,7 @@ def lightgbm_callback(experiment: Any) -> Callable[[Any], None]:
         if env.iteration != env.begin_iteration:
             return
         if experiment.auto_param_logging:
-            labels.add_params(env.params, experiment.context)
+            labels.add_params(experiment._automatic_params("lightgbm", env.params), experiment.context)
         if experiment._wants_graph():
             labels.set_graph(json.dumps(env.model.dump_model(num_iteration=1), sort_keys=True, indent=4))
 

@@ -13,7 +13,7 @@ import time
 from contextlib import contextmanager
 from functools import cached_property
 from importlib import import_module
-from typing import Any, Dict, Iterator, List, Mapping, Optional, Set
+from typing import Any, Dict, Iterator, List, Mapping, Optional, Set, cast
 
 from ..._base.values import plain
 from ..._logger import provenance
@@ -58,6 +58,13 @@ KEY_WAIT_S = 5
 """How long get_key() waits for a head."""
 
 
+def _without(ignored: Set[str], framework: Any, values: Any) -> Dict[str, Any]:
+    """Comet's ignore lists have entries such as `keras:epochs`. What is no mapping is returned as it is."""
+    if not isinstance(values, Mapping):
+        return cast(Dict[str, Any], values)
+    return {name: one for name, one in values.items() if "%s:%s" % (framework, name) not in ignored}
+
+
 class Experiment(Values):
     """As comet_ml.Experiment, for every rank of a job. Keywords that have no meaning here are ignored."""
 
@@ -69,6 +76,9 @@ class Experiment(Values):
     auto_metric_logging: bool
     auto_param_logging: bool
     disabled_monkey_patching: bool
+    autolog_metrics_ignore: Set[str]
+    autolog_parameters_ignore: Set[str]
+    autolog_others_ignore: Set[str]
 
     def __init__(
         self,
@@ -97,8 +107,7 @@ class Experiment(Values):
         """The name, project and keys of the run, as of the time when its key was read."""
         self._backward_calls = 0
         config = get_config()
-        more = {**dict(zip(POSITIONAL_SWITCHES.split(), switches)), **more}
-        disabled = more.get("disabled", disabled)
+        more = {"disabled": disabled, **dict(zip(POSITIONAL_SWITCHES.split(), switches)), **more}
         auto_output_logging = more.get("auto_output_logging", auto_output_logging)
         vars(self).update(inert_attributes(), config=config)
         for name, setting in {**SWITCHES, **{"log_" + one: one for one in DETAILS}}.items():
@@ -112,13 +121,14 @@ class Experiment(Values):
         rate = more.get("auto_metric_step_rate", 10)
         self.auto_metric_step_rate = config.get_int(rate, "comet.auto_log.metric_step_rate", 10, 10)
         self.api_key, self.auto_output_logging = api_key or config["comet.api_key"], auto_output_logging
-        self.autolog_metrics_ignore = set(config._list("comet.logging.metrics_ignore"))
+        for kind in ("metrics", "parameters", "others"):
+            setattr(self, "autolog_%s_ignore" % kind, set(config._list("comet.logging.%s_ignore" % kind)))
         self.offline_directory = more.get("offline_directory") or ExperimentConfig().offline_directory
         self.name = config["comet.start.experiment_name"]
         self.tags.update(config._list("comet.start.experiment_tags"))
         self.project_name = project_name or config["comet.project_name"]
         self._workspace = chosen_workspace(workspace)
-        self.disabled = disabled or config.get_bool(None, "comet.auto_log.disable", False)
+        self.disabled = more["disabled"] or config.get_bool(None, "comet.auto_log.disable", False)
         if self.disabled:
             opening.note_disabled()
             return
@@ -131,7 +141,7 @@ class Experiment(Values):
                 api_key,
                 self._choices(),
                 self._offline,
-                auto_output_logging not in (None, False),
+                bool(auto_output_logging),
             )
         )
         logs_code = more.get("log_code") in (None, True)
@@ -191,21 +201,23 @@ class Experiment(Values):
 
     # --- what frameworks, automatic logging and the optimizer call
 
-    def __internal_api__log_metrics__(self, *args: Any, framework: Any = None, **options: Any) -> None:
-        self.log_metrics(*args, **options)
+    def __internal_api__log_metrics__(self, dic: Any, *args: Any, framework: Any = None, **more: Any) -> None:
+        self.log_metrics(_without(self.autolog_metrics_ignore, framework, dic), *args, **more)
 
     def __internal_api__log_parameters__(
         self, parameters: Any, prefix: Optional[str] = None, step: Optional[int] = None, **options: Any
     ) -> None:
         is_nested = bool(options.get("flatten_nested")) and options.get("source") == "manual"
-        self.log_parameters(parameters, prefix, step, is_nested)
+        allowed = _without(self.autolog_parameters_ignore, options.get("framework"), parameters)
+        self.log_parameters(allowed, prefix, step, is_nested)
 
     def __internal_api__set_model_graph__(self, graph: Any, **_: Any) -> None:
         if self.log_graph and graph is not None:
             self.set_model_graph(str(graph))
 
-    def __internal_api__log_metric__(self, *args: Any, framework: Any = None, **options: Any) -> None:
-        self.log_metric(*args, **options)
+    def __internal_api__log_metric__(self, name: Any, *args: Any, framework: Any = None, **more: Any) -> None:
+        if _without(self.autolog_metrics_ignore, framework, {name: None}):
+            self.log_metric(name, *args, **more)
 
     # Their names in Transformers before 4.43.
     _log_metrics = __internal_api__log_metrics__
@@ -220,9 +232,11 @@ class Experiment(Values):
 
     def _automatic(self, framework: str, values: Mapping[str, Any]) -> Dict[str, Any]:
         """The values of automatic logging that Comet's switches allow."""
-        ignored = self.autolog_metrics_ignore
-        allowed = values.items() if self.auto_metric_logging else ()
-        return {name: one for name, one in allowed if "%s:%s" % (framework, name) not in ignored}
+        return _without(self.autolog_metrics_ignore, framework, values if self.auto_metric_logging else {})
+
+    def _automatic_params(self, framework: str, values: Mapping[str, Any]) -> Dict[str, Any]:
+        """Like `_automatic`, for parameters."""
+        return _without(self.autolog_parameters_ignore, framework, values if self.auto_param_logging else {})
 
     def _wants_graph(self) -> bool:
         return self.log_graph and not self._sdk.has_graph and self._sdk.own_records() is not None

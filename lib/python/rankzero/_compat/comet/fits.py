@@ -68,11 +68,14 @@ class Fit:
 
     def params(self, values: Mapping[str, Any]) -> None:
         if self._experiment.auto_param_logging and self._experiment.alive:
-            named = self._unused({name: shown(value) for name, value in values.items()})
+            ignored = _names_in(self._experiment.autolog_parameters_ignore)
+            named = self._unused({name: shown(one) for name, one in values.items() if name not in ignored})
             self._experiment.params.update(named)
             self._fits.run.params(named)
 
     def other(self, name: str, value: Any) -> None:
+        if name in _names_in(self._experiment.autolog_others_ignore):
+            return
         for own, text in self._unused({name: shown(value)}).items():
             if self._experiment.auto_param_logging:
                 self._fits.run.other(own, text)
@@ -106,3 +109,8 @@ class Fit:
 def shown(value: Any) -> Any:
     """An estimator among the hyperparameters is shown as its text."""
     return repr(value) if hasattr(value, "get_params") else plain(value)
+
+
+def _names_in(ignored: set[str]) -> set[str]:
+    """Of one of Comet's ignore lists, whatever the framework: the run's own copies reach Comet too."""
+    return {one.partition(":")[2] for one in ignored}

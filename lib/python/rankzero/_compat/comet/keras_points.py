@@ -39,10 +39,12 @@ class Points(keras.callbacks.Callback):  # type: ignore[misc]
         if experiment.auto_param_logging and optimizer is not None:
             config = optimizer.get_config()
             given = {name: one for name, one in self.params.items() if name != "verbose"}
-            labels.add_params({**given, **_prefixed(type(optimizer).__name__, config)}, experiment.context)
+            given.update(_prefixed(type(optimizer).__name__, config))
+            labels.add_params(experiment._automatic_params("keras", given), experiment.context)
             # comet_ml logs them a second time, under the optimizer's own name.
             name = config.pop("name", type(optimizer).__name__)
-            labels.add_params({"Optimizer": name, **_prefixed(name, config)})
+            again = {"Optimizer": name, **_prefixed(name, config)}
+            labels.add_params(experiment._automatic_params("keras", again))
         if experiment._wants_graph():
             try:
                 labels.set_graph(self.model.to_json(sort_keys=True))

@@ -10,7 +10,7 @@ from ..._logger.agent import NO_API_KEY
 from ..._logger.start import init, init_separate
 from ..._logger.status_file import read_status
 from ...types import Run
-from ..destinations import warn_if_ignored
+from ..destinations import add_choices
 from ..shims import environment, say_once
 from . import keys
 from .config_files import entries
@@ -105,5 +105,5 @@ def open_run(request: Request) -> Run:
     ):
         why = "an API key in code is ignored under rankzero run: set COMET_API_KEY in its environment"
         say_once("comet", "api_key", why)
-    warn_if_ignored(run, "comet", request.choices)
+    add_choices(run, "comet", request.choices)
     return run

@@ -7,6 +7,7 @@ from typing import Any
 from ..._base.fields import fields_of
 from ..._base.values import columns_of, number_of
 from ...types import Run
+from ..lightning.current import current
 from ..repeats import LatestValue, is_timer
 from .conversions import NESTING_MAX, added, metric_value, other_attributes, parameter_prefix, whole_paths
 from .files import Files, safe
@@ -79,9 +80,14 @@ class Values(Files):
             if not are_floats:
                 self._take_text(self._run, values, context)
                 names, _ = columns_of(values) or ((), ())
+            label = self._sdk.label(context, step)
             if records is not None:
-                records.declare(names, self._sdk.label(context, step))
-            self._run.log({**epoch_values, **values} if epoch_values else values, step=step)
+                records.declare(names, label)
+            row = {**epoch_values, **values} if epoch_values else values
+            if current.log is None:
+                self._run.log(row, step=step)
+            else:
+                current.log(self._run, row, step, label)
             self._note_repeats(self._run, values, step, before + "epoch")
         if self._fits is not None:
             for name in values:

@@ -19,6 +19,7 @@ from mlflow.utils.search_utils import SearchUtils
 
 from ..._base.settings import is_switched_off
 from .events import runs_dir
+from .redaction import redacted
 from .runs import DEFAULT, experiment_id_of, known_runs
 
 FOLDER = ".experiments"
@@ -106,7 +107,7 @@ class Experiments:
         try:
             os.makedirs(folder, exist_ok=True)
             with NamedTemporaryFile("w", dir=folder, suffix=".part", delete=False) as file:
-                json.dump(found._asdict(), file)
+                json.dump(found._replace(tags=redacted(found.tags))._asdict(), file)
             os.replace(file.name, os.path.join(folder, key))
         except OSError:
             pass  # Where nothing can be written, it is an experiment of this process.

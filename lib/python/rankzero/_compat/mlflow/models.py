@@ -8,6 +8,7 @@ from mlflow.store.entities.paged_list import PagedList
 
 from .experiments import now
 from .record import MODEL_PREFIX, Record, all_records, record_of
+from .redaction import redacted
 from .runs import Snapshot
 from .unsupported import not_found
 
@@ -45,6 +46,7 @@ class Models:
         record.write("info", info=info)
         self.set_logged_model_tags(record.id, tags or [])
         inherited = record_of(source_run_id).values["params"] if source_run_id else {}
+        redacted({param.key: param.value for param in params or [] if param.key not in inherited})
         for param in params or []:
             # MLflow copies the parameters of the run. Their text must not bypass the removal of secrets.
             place, text = inherited.get(param.key, (None, None))
@@ -66,6 +68,7 @@ class Models:
             _existing(model_id).write("params", key=param.key, text=param.value)
 
     def set_logged_model_tags(self, model_id: str, tags: list[Any]) -> None:
+        redacted({tag.key: tag.value for tag in tags})  # One request, whose answers the writes find.
         for tag in tags:
             _existing(model_id).write("tags", key=tag.key, text=tag.value)
 

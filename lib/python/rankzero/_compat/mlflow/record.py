@@ -1,7 +1,7 @@
 """The record of an MLflow run: its attributes, and where in rankzero's runs its data is stored.
 
 It is the sum of the events of all processes. For text that is stored in a run, an event has only the place,
-because the run's copy is the one from which secrets are removed.
+because the run's copy is the one from which secrets are removed. Other text is redacted here.
 """
 
 import os
@@ -9,6 +9,7 @@ import threading
 from typing import Any, NamedTuple
 
 from .events import Event, EventLog, stored_ids
+from .redaction import redacted
 from .series import Point, Repeats
 
 Place = tuple[str, str]
@@ -18,6 +19,8 @@ Source = int | str
 """Who logged a series: a rank, or the instance of a pool process."""
 
 MODEL_PREFIX = "m-"
+NAME_TAG = "mlflow.runName"
+NOTE_TAG = "mlflow.note.content"
 
 
 class Value(NamedTuple):
@@ -58,8 +61,9 @@ class Record:
 
     def write(self, kind: str, known: str | None = None, **fields: Any) -> None:
         """Stores and applies an event. `known` is text that only this process remembers."""
+        stored = _without_secrets(fields)
         with lock():
-            event = self._log.append({"is": kind, **fields})
+            event = {**self._log.append({"is": kind, **stored}), **fields}
             self._apply(event if known is None else {**event, "text": known}, is_own=True)
 
     def refresh(self) -> "Record":
@@ -121,6 +125,18 @@ class Record:
             return False
         self._times[what] = event["time"]
         return True
+
+
+def redacted_name(name: str) -> str:
+    return redacted({NAME_TAG: name})[NAME_TAG]
+
+
+def _without_secrets(fields: dict[str, Any]) -> dict[str, Any]:
+    # With a place, the text is only the spelling of a number.
+    if "text" in fields and "place" not in fields:
+        return {**fields, "text": redacted({fields["key"]: fields["text"]})[fields["key"]]}
+    name = fields.get("info", {}).get("run_name")
+    return {**fields, "info": {**fields["info"], "run_name": redacted_name(name)}} if name else fields
 
 
 _records: dict[str, Record] = {}

@@ -19,12 +19,10 @@ from ..._logger.worker_run import WorkerRun
 from ...types import Run
 from ..shims import say_once
 from .events import Event, claim
-from .record import Place, Record, Source
+from .record import NAME_TAG, NOTE_TAG, Place, Record, Source
 from .runs import id_of
 from .series import Series
 from .sharing import this_process
-
-NAME_TAG = "mlflow.runName"
 
 
 class Host:
@@ -141,6 +139,8 @@ class Writer:
             self.record.write("tags", key=key, text=text)
             if key == NAME_TAG and self.prefix == "":
                 self.host.run.name(text)
+            elif key == NOTE_TAG and self.prefix == "" and isinstance(self.host.run, WorkerRun):
+                self.host.run._attachments.facts("notes", text, lambda: {"notes": text})
             return
         place = self._place("tags", key)
         self.host.run.other(place[1], text)

@@ -12,6 +12,7 @@ from ..._logger.purpose import opening_for
 from ..._logger.worker_run import WorkerRun
 from ..._media.histogram import Bins
 from ...types import Run
+from ..lightning.current import current
 from ..repeats import is_timer
 from .directories import Directories, Directory, Series, Source, normalize
 from .restarts import RestartCheck
@@ -160,7 +161,10 @@ class Log:
         is_other = OTHER_AXIS in source[-1]
         before = (run._step, run._named_step) if isinstance(run, WorkerRun) and is_other else None
         _observe(run, series, source[1:], step)
-        run.log({series.name: value}, step=step)
+        if current.log is None:
+            run.log({series.name: value}, step=step)
+        else:
+            current.log(run, {series.name: value}, step)
         self._note(run, series, step, value)
         if isinstance(run, WorkerRun) and before is not None:
             run._step, run._named_step = before

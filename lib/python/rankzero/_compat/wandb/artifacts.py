@@ -73,6 +73,7 @@ def log_artifact(
     more = {"wandb.description": artifact.description, "wandb.tags": list(tags or ())}
     metadata = {**(artifact.metadata or {}), **{key: value for key, value in more.items() if value}}
     listed = [aliases] if isinstance(aliases, str) else aliases or ()
+    contents.api = None if is_beside else "wandb"
     version = versions.log(run, name, artifact.type, contents, listed, metadata, is_partial)
     if not is_beside:
         bind(artifact, version)

@@ -13,6 +13,7 @@ from ..._base.limits import STEP_MAX
 from ..._base.values import DEPTH_MAX, number_of, step_of
 from ..._logger.marks import CountedStep
 from ...types import Run as OurRun
+from ..lightning.current import current
 from ..shims import say_once
 from .media import is_media
 from .metrics import Definitions
@@ -80,7 +81,7 @@ class History:
             if is_commit:
                 self.step = at + 1
             marked = CountedStep(at) if is_counted else at
-            if is_plain:
+            if is_plain and current.log is None:
                 self._run.log(data, step=marked)
             else:
                 data = self._write(data, marked)
@@ -154,7 +155,9 @@ class History:
             elif not self._store_media(name, value, step):
                 numbers[name] = value
                 shown[name] = self._shown(name, value)
-        if numbers:
+        if numbers and current.log is not None:
+            current.log(self._run, numbers, step)
+        elif numbers:
             self._run.log(numbers, step=step)
         for name, value in attached.items():
             self._store_media(name, value, step)

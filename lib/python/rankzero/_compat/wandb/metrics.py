@@ -76,6 +76,8 @@ class Definitions:
         best, axis = metric.best, metric.step_metric
         if best is not None or axis is not None:
             self._run.define(name, best=best, step_metric=axis)
+        # An empty list counts too, because a name outranks a glob.
+        self._run._declare(name, summary=[] if "none" in metric.summary else list(metric.summary))
 
 
 def _kinds_of(summary: Any, goal: str | None) -> tuple[str, ...]:

@@ -17,7 +17,10 @@ SWITCHES = {
 }
 """Each switch, and the values that make it withhold something."""
 
-NAMES = (*SWITCHES, "ignore_globs", "host")
+SELECTORS = {"x_stats_keep": ["*"], "x_stats_drop": []}
+"""With their defaults. They name wandb's own system metrics, so other values withhold all of ours."""
+
+NAMES = (*SWITCHES, *SELECTORS, "ignore_globs", "host")
 
 
 def opt_outs_of(settings: Any) -> list[str]:
@@ -25,13 +28,19 @@ def opt_outs_of(settings: Any) -> list[str]:
     off = [
         name for name, values in SWITCHES.items() if str(_setting(name, settings)).strip().lower() in values
     ]
-    globs = _setting("ignore_globs", settings) or ()
-    off += ["ignore_globs=%s" % one for one in (globs.split(",") if isinstance(globs, str) else globs) if one]
+    off += [name for name, usual in SELECTORS.items() if _listed(_setting(name, settings), usual) != usual]
+    off += ["ignore_globs=%s" % one for one in _listed(_setting("ignore_globs", settings), [])]
     host = _setting("host", settings)
     # wandb fills in the real name.
     if host and host != os.uname().nodename:
         off.append("host=%s" % host)
     return off
+
+
+def _listed(value: Any, default: list[str]) -> list[str]:
+    if value is None or value == "":
+        return default
+    return [one for one in (value.split(",") if isinstance(value, str) else value) if one]
 
 
 def _setting(name: str, settings: Any) -> Any:

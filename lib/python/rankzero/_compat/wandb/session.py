@@ -21,7 +21,7 @@ from ..._rank.select_run import RESUMING
 from ...errors import RankzeroError
 from ...types import Run as OurRun
 from ...types import SilentRun
-from ..destinations import warn_if_ignored
+from ..destinations import add_choices
 from ..shims import say_once
 from . import media, sweeps
 from .config import WandbConfig
@@ -135,7 +135,7 @@ class Session:
                 choices = choices_of(options)
                 with opening_for(kind, alias=alias, choices=choices, drop_in=drop_in):
                     run = _start({**described, **own, **target.options}, is_mirror)
-                warn_if_ignored(run, "wandb", choices)
+                add_choices(run, "wandb", choices)
             else:
                 run, turn = _start_in_trial(sweeps.trial, {**described, **own}, options)
                 target = target._replace(id=sweeps.trial.run_id) if any(turn) else target
@@ -303,8 +303,8 @@ class Session:
 
 
 def _agreed(entries: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
-    """Parameters or summary values of a run status. Where ranks disagree, none is this rank's for sure."""
-    return {one["key"]: one["value"] for one in entries if "divergence" not in one}
+    """Parameters or summary values of a run status, without those that only a vote has decided."""
+    return {one["key"]: one["value"] for one in entries if "reduce" in one or "divergence" not in one}
 
 
 def _described(options: Mapping[str, Any]) -> dict[str, Any]:

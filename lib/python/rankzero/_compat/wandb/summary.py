@@ -8,6 +8,7 @@ from typing import (
     Any,
 )
 
+from ..._logger.summary import UNASSIGNED
 from ...types import Run as OurRun
 from ..limits import WANDB_SUMMARY_BATCH_VALUES
 from .metrics import SUMMARIES, Definitions
@@ -21,7 +22,7 @@ Path = tuple[str, ...]
 
 
 class Aggregate:
-    """The statistics of one metric that `define_metric(summary=...)` can select."""
+    """Statistics of this process's values, for a script that reads them. The run's come from its rows."""
 
     __slots__ = ("_count", "_total", "first", "max", "min")
 
@@ -61,7 +62,7 @@ class SummaryStore:
         self._definitions = definitions
         self._assigned: dict[str, Any] = {}
         self._outdated: set[str] = set()
-        """Keys whose assigned value the run has stored, and that were logged since."""
+        """Keys whose assigned dict the run has stored, and that were logged into since."""
         self._aggregates: dict[str, Aggregate] = {}
         self._batch: dict[tuple[str, ...], list[tuple[Any, ...]]] = {}
         """Committed rows by their names. wandb aggregates every metric, also before it is defined; doing
@@ -138,7 +139,7 @@ class SummaryStore:
         del branch[path[-1]]
         if len(path) > 1:
             return self.assign(path[:1], tree[path[0]])
-        if path[0] in self._assigned or path[0] in self._outdated:
+        if path[0] in self._assigned:
             self._store(path[0], None)
         self._forget(path[0])
 
@@ -163,18 +164,12 @@ class SummaryStore:
         self._aggregates.clear()
 
     def save(self) -> None:
-        """Stores what the run cannot derive from its metrics: strings, aggregates, replaced assignments."""
-        tree = self.read()
+        """Stores what the run cannot derive from its metrics: strings, and dicts that were logged into."""
         for key in list(self._outdated):
-            self._store(key, tree.get(key))
+            self._store(key, self.read().get(key))
         for name, value in list(self.last.items()):
-            if "none" in self._definitions.summary_of(name):
-                continue
-            if isinstance(value, str):
+            if isinstance(value, str) and "none" not in self._definitions.summary_of(name):
                 self.run.summary[name] = value
-            for kind, number in self._selected(name, value).items():
-                if number is not ON_DEVICE:
-                    self.run.summary["%s.%s" % (name, kind)] = number
 
     def _store(self, key: str, value: Any) -> None:
         self._outdated.discard(key)
@@ -182,10 +177,13 @@ class SummaryStore:
 
     def _supersede(self, name: str) -> None:
         path = self.paths.get(name, (name,))
-        if path[0] in self._assigned:
+        if path[0] not in self._assigned:
+            return
+        if len(path) > 1 and isinstance(self._assigned[path[0]], dict):
             self._outdated.add(path[0])
-            if len(path) == 1 or not isinstance(self._assigned[path[0]], dict):
-                del self._assigned[path[0]]
+        else:
+            del self._assigned[path[0]]
+            self._store(path[0], UNASSIGNED)
 
     def _forget(self, key: str) -> None:
         self._aggregate()

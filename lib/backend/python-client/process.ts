@@ -1,12 +1,12 @@
-/** One running lib/python/mlflow-bridge/bridge.py, and the requests that wait for it. */
+/** One running script of lib/python/bridges, and the requests that wait for it. */
 import { spawn, type ChildProcess } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
-import { messageOf } from '../../../base/errors.ts'
-import { ownFile } from '../../../base/package.ts'
-import { parseJson } from '../../../base/subprocess.ts'
-import type { Json } from '../../core-json.ts'
+import { messageOf } from '../../base/errors.ts'
+import { ownFile } from '../../base/package.ts'
+import { parseJson } from '../../base/subprocess.ts'
+import type { Json } from '../core-json.ts'
 
 export interface BridgeError {
   /**
@@ -29,8 +29,8 @@ export class BridgeProcess {
   private end: Reply | null = null
 
   /** Credentials go into `env`, which only this user can read. `cwd` is ignored if it is not on this node. */
-  constructor(python: string, env: NodeJS.ProcessEnv, cwd = '/') {
-    this.child = spawn(python, [ownFile('lib/python/mlflow-bridge/bridge.py')], {
+  constructor(python: string, script: string, env: NodeJS.ProcessEnv, cwd = '/') {
+    this.child = spawn(python, ['-B', ownFile(`lib/python/bridges/${script}`)], {
       env,
       cwd: existsSync(cwd) ? cwd : '/',
       detached: true,
@@ -62,7 +62,7 @@ export class BridgeProcess {
   }
 
   /** Calls a method of the script's `Client`. Never rejects. */
-  ask(method: 'load' | 'call' | 'upload', args: Json): Promise<Reply> {
+  ask(method: string, args: Json): Promise<Reply> {
     if (this.end !== null) return Promise.resolve(this.end)
     const id = ++this.lastId
     this.channel?.write(`${JSON.stringify({ id, method, arguments: args })}\n`)

@@ -1,26 +1,17 @@
 """Makes REST calls and uploads for the mlflow backend with the MLflow client that the user has installed.
 
-lib/backend/mlflow/client starts this script with the job's Python. Requests and replies are JSON lines on
-descriptor 3, so that nothing a library prints can mix with them. The process ends when that socket closes.
-
 REST calls are never repeated here after they may have reached the server: the backend decides that.
 """
 
 import copy
-import importlib
-import json
 import logging
 import os
-import re
-import signal
-import sys
 import threading
 from collections.abc import Iterator
 from typing import Any
 
-Json = dict[str, Any]
+from channel import BridgeError, Json, describe, redact, require, secrets, serve
 
-CHANNEL = 3
 PLUGINS = {"arn": ("sagemaker_mlflow", "sagemaker-mlflow"), "azureml": ("azureml.mlflow", "azureml-mlflow")}
 """The module and the package that MLflow needs, by the scheme of the tracking URI."""
 STORES = {
@@ -34,25 +25,6 @@ STORES = {
 }
 """The same by the scheme of the artifact root."""
 UNSENT = {"NewConnectionError", "ConnectTimeoutError", "ProxyError", "SSLCertVerificationError"}
-SECRET_NAME = re.compile("TOKEN|SECRET|PASSWORD|ACCESS_KEY|CONNECTION_STRING")
-SECRET_CHARS_MIN = 6
-"""Shorter values are switches such as TOKENIZERS_PARALLELISM=false."""
-
-
-class BridgeError(Exception):
-    """A failure with one of the kinds that lib/backend/mlflow/client/process.ts describes."""
-
-    def __init__(self, kind: str, message: str, install: str = "") -> None:
-        super().__init__(message)
-        self.kind = kind
-        self.install = install
-
-
-def require(module: str, package: str) -> None:
-    try:
-        importlib.import_module(module)
-    except Exception as error:
-        raise BridgeError("missing", f"cannot import {module} ({error})", package) from error
 
 
 def causes(error: BaseException | None) -> Iterator[BaseException]:
@@ -61,10 +33,6 @@ def causes(error: BaseException | None) -> Iterator[BaseException]:
         seen.add(id(error))
         yield error
         error = error.__cause__ or error.__context__
-
-
-def describe(error: BaseException) -> str:
-    return f"{type(error).__name__}: {error}"
 
 
 class SdkWarning(logging.Handler):
@@ -85,7 +53,6 @@ class Client:
         self._store: Any = None
         self._databricks: tuple[Any, Any] | None = None
         self._repositories: dict[str, Any] = {}
-        self._secrets: set[str] = {value for name, value in os.environ.items() if SECRET_NAME.search(name)}
 
     def load(self, root: str | None = None) -> Json:
         """Checks that this Python can reach the tracking server, or else the artifact `root`."""
@@ -120,7 +87,7 @@ class Client:
         return {
             "status": response.status_code,
             "headers": {name: value for name, value in headers.items() if value is not None},
-            "text": text if response.ok else self.redact(text),
+            "text": text if response.ok else redact(text),
         }
 
     def upload(self, root: str, file: str, folder: str) -> Json:
@@ -138,13 +105,6 @@ class Client:
             self._repositories.pop(root, None)
             raise
         return {}
-
-    def redact(self, text: str) -> str:
-        """Removes credentials, and the signatures of presigned URLs."""
-        for secret in sorted(self._secrets.copy(), key=len, reverse=True):
-            if len(secret) >= SECRET_CHARS_MIN:
-                text = text.replace(secret, "(secret)")
-        return re.sub(r"""\?[\w-]+=[^\s'"\\]*""", "", text)
 
     def _repository(self, root: str) -> Any:
         from mlflow.store.artifact.artifact_repository_registry import get_artifact_repository
@@ -168,7 +128,7 @@ class Client:
             if databricks is None:
                 self._store = self._store or _get_store(self._uri)
                 credentials = self._host_credentials()
-                self._secrets.update(filter(None, (credentials.token, credentials.password)))
+                secrets.update(filter(None, (credentials.token, credentials.password)))
                 if not getattr(credentials, "use_databricks_sdk", False):
                     return credentials, {}
                 databricks = self._databricks = without_sdk_transport(credentials)
@@ -217,7 +177,7 @@ class Client:
             is_unsent = any(kind.__name__ in UNSENT for one in chain for kind in type(one).__mro__)
             raise BridgeError("unsent" if is_unsent else "unsure", describe(network)) from error
         if not response.ok:
-            self._secrets.add(response.request.headers.get("Authorization", "").partition(" ")[2])
+            secrets.add(response.request.headers.get("Authorization", "").partition(" ")[2])
         return response
 
 
@@ -241,53 +201,5 @@ def without_sdk_transport(credentials: Any) -> tuple[Any, Any]:
     return plain, config
 
 
-class Server:
-    def __init__(self, client: Client) -> None:
-        self._client = client
-        self._replies = os.fdopen(CHANNEL, "wb", closefd=False)
-        self._lock = threading.Lock()
-
-    def answer(self, request: Json) -> None:
-        try:
-            reply = {"result": getattr(self._client, request["method"])(**request["arguments"])}
-        except BridgeError as error:
-            reply = self._failure(error.kind, str(error), error.install)
-        except ImportError as error:
-            reply = self._failure("missing", f"lacks a package ({error})")
-        except Exception as error:
-            reply = self._failure("failed", describe(error))
-        with self._lock:
-            self._replies.write(json.dumps({"id": request["id"], **reply}).encode() + b"\n")
-            self._replies.flush()
-
-    def serve(self, requests: Iterator[bytes]) -> None:
-        try:
-            for line in requests:
-                threading.Thread(target=self.answer, args=(json.loads(line),), daemon=True).start()
-        finally:
-            # The parent is gone. Uploads and credential helpers, which are in this group, must not go on.
-            os.killpg(0, signal.SIGKILL)
-
-    def _failure(self, kind: str, message: str, install: str = "") -> Json:
-        return {"error": {"kind": kind, "message": self._client.redact(message), "install": install}}
-
-
-def main() -> None:
-    if os.getpgrp() != os.getpid():
-        os.setpgid(0, 0)
-    os.set_inheritable(CHANNEL, False)
-    os.set_blocking(CHANNEL, True)
-    requests = os.fdopen(CHANNEL, "rb", closefd=False)
-    first = requests.readline()
-    if not first:
-        sys.exit(0)
-    server = Server(Client(os.environ["MLFLOW_TRACKING_URI"]))
-    reader = threading.Thread(target=server.serve, args=(requests,))
-    reader.start()
-    # The first request imports the libraries, and some of them work only on the main thread.
-    server.answer(json.loads(first))
-    reader.join()
-
-
 if __name__ == "__main__":
-    main()
+    serve(Client(os.environ["MLFLOW_TRACKING_URI"]))

@@ -1,8 +1,8 @@
-/** MLflow's own client in a subprocess, which starts on first use, and again after it died or was idle. */
+/** A tracker's own client in a subprocess. It starts on first use, and again after it died or was idle. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { monotonicMs } from '../../../base/clock.ts'
-import type { Failure } from '../../../http/core-answer.ts'
-import type { Json } from '../../core-json.ts'
+import { monotonicMs } from '../../base/clock.ts'
+import type { Failure } from '../../http/core-answer.ts'
+import type { Json } from '../core-json.ts'
 import type { Job } from './job.ts'
 import {
   CLIENT_IDLE_MS,
@@ -15,11 +15,23 @@ import {
 import { BridgeProcess, type BridgeError, type Reply } from './process.ts'
 import { isJobKnown, pythonsOf } from './pythons.ts'
 
+export interface ClientKind {
+  /** As messages name it. */
+  tracker: string
+  /** In lib/python/bridges. */
+  script: string
+  /** What pip installs. */
+  package: string
+  /** The variable that chooses the interpreter, if there is one. */
+  pythonVariable?: string
+}
+
 export interface BridgeOptions {
-  /** What needs the client, for messages: a tracking URI or an artifact root. */
+  kind: ClientKind
+  /** What needs the client, for messages. */
   subject: string
-  /** The artifact root to prepare for. Absent: the tracking server. */
-  root?: string
+  /** The arguments of the script's `load`. */
+  load?: Json
   /** The configured interpreter. Null: look for one. */
   python: string | null
   /** Is read for each start, and after a refused login. */
@@ -54,7 +66,7 @@ export class Bridge {
   }
 
   /** To be called after `ready`. An abort kills the process, since Python cannot cancel a request. */
-  async ask(method: 'call' | 'upload', args: Json, signal: AbortSignal): Promise<Reply> {
+  async ask(method: string, args: Json, signal: AbortSignal): Promise<Reply> {
     const running = this.process
     if (running === null || signal.aborted) return { error: { kind: 'unsent', message: 'was stopped' } }
     const stop = (): void => running.stop()
@@ -72,6 +84,20 @@ export class Bridge {
     if (JSON.stringify(await this.options.env()) === this.env) return false
     this.process?.stop()
     return true
+  }
+
+  /** The error of a request, in the terms of the HTTP client. */
+  failureOf({ kind, message }: BridgeError): Failure {
+    const text = oneLine(message)
+    const client = `${this.options.kind.tracker}'s client`
+    if (kind === 'unsent') return { code: 'ECONNREFUSED', message: `${client}: ${text}` }
+    if (kind === 'unsure') return { code: '', message: `${client}: ${text}` }
+    if (kind === 'exited') return { code: '', message: `${client} ${text}` }
+    return {
+      code: '',
+      stuck: 'again',
+      message: `${client} failed: ${text.replace(/\.$/, '')}; check its credentials and configuration`,
+    }
   }
 
   close(): void {
@@ -103,7 +129,7 @@ export class Bridge {
   }
 
   private async tryPythons(): Promise<Failure | null> {
-    const { python, job, subject } = this.options
+    const { python, job, kind } = this.options
     const env = await this.options.env()
     const { provenance } = job
     const pythons = python === null ? pythonsOf(provenance, env) : [python]
@@ -119,15 +145,15 @@ export class Bridge {
       if (error?.message.endsWith('SIGKILL')) error = await this.load(candidate, env, provenance.directory)
       if (error === null) return null
       if (error.kind !== 'missing' && error.kind !== 'exited') {
-        failure = failureOf(error)
+        failure = this.failureOf(error)
         break
       }
-      failure ??= unusable(subject, candidate, error)
+      failure ??= unusable(this.options, candidate, error)
     }
-    failure ??= unusable(subject, 'python3', {
+    failure ??= unusable(this.options, 'python3', {
       kind: 'missing',
       message: 'is not on PATH',
-      install: 'mlflow-skinny',
+      install: kind.package,
     })
     this.failed = { pythons: pythons.join(), at: monotonicMs(), failure }
     return failure
@@ -135,13 +161,14 @@ export class Bridge {
 
   private async load(python: string, env: NodeJS.ProcessEnv, cwd?: string): Promise<BridgeError | null> {
     if (this.isClosed) return { kind: 'unsent', message: 'was stopped' }
-    const started = new BridgeProcess(python, env, cwd)
+    const { kind, load = {} } = this.options
+    const started = new BridgeProcess(python, kind.script, env, cwd)
     this.process = started
     const late = setTimeout(() => {
-      started.stop(`did not import MLflow and log in within ${CLIENT_START_MS / 1000} s`)
+      started.stop(`did not import ${kind.tracker} and log in within ${CLIENT_START_MS / 1000} s`)
     }, CLIENT_START_MS)
     this.options.job.startingClients++
-    const reply = await started.ask('load', { root: this.options.root })
+    const reply = await started.ask('load', load)
     this.options.job.startingClients--
     clearTimeout(late)
     if ('error' in reply) {
@@ -155,7 +182,11 @@ export class Bridge {
 
 const oneLine = (text: string): string => text.replace(/\s+/g, ' ').trim().slice(0, CLIENT_MESSAGE_CHARS_MAX)
 
-function unusable(subject: string, python: string, { message, install }: BridgeError): Failure {
+function unusable(
+  { kind, subject }: BridgeOptions,
+  python: string,
+  { message, install }: BridgeError,
+): Failure {
   const fix = install
     ? `run ${python} -m pip install ${install}`
     : 'install the client and its plug-ins there'
@@ -163,20 +194,7 @@ function unusable(subject: string, python: string, { message, install }: BridgeE
     code: '',
     stuck: true,
     message:
-      `${subject} needs MLflow's Python client, but ${python} ${oneLine(message)}: ` +
-      `${fix}, or set RANKZERO_MLFLOW_PYTHON to a Python that has it`,
-  }
-}
-
-/** The error of a request, in the terms of the HTTP client. */
-export function failureOf({ kind, message }: BridgeError): Failure {
-  const text = oneLine(message)
-  if (kind === 'unsent') return { code: 'ECONNREFUSED', message: `MLflow's client: ${text}` }
-  if (kind === 'unsure') return { code: '', message: `MLflow's client: ${text}` }
-  if (kind === 'exited') return { code: '', message: `MLflow's client ${text}` }
-  return {
-    code: '',
-    stuck: 'again',
-    message: `MLflow's client failed: ${text.replace(/\.$/, '')}; check its credentials and configuration`,
+      `${subject} needs ${kind.tracker}'s Python client, but ${python} ${oneLine(message)}: ` +
+      (kind.pythonVariable ? `${fix}, or set ${kind.pythonVariable} to a Python that has it` : fix),
   }
 }

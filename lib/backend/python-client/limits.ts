@@ -1,6 +1,6 @@
-/** Limits and timeouts of the subprocess that runs MLflow's own client. */
+/** Limits and timeouts of the subprocess that runs a tracker's own client. */
 
-/** To import MLflow and log in (ms). Imports from a cold network disk take a minute. */
+/** To import the client and log in (ms). Imports from a cold network disk take a minute. */
 export const CLIENT_START_MS = 120_000
 /** After a failed start, the same interpreters are not tried again for this long (ms): each try costs CPU. */
 export const CLIENT_RESTART_MS = 30_000

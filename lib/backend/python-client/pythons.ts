@@ -1,8 +1,8 @@
-/** Finds the interpreters that may have the user's MLflow client. */
+/** Finds the interpreters that may have the user's client of a tracker. */
 import { statSync, type Stats } from 'node:fs'
 import { basename, delimiter, dirname, isAbsolute, join, resolve } from 'node:path'
-import { installation } from '../../../base/installation.ts'
-import type { Provenance } from '../../../record/provenance.ts'
+import { installation } from '../../base/installation.ts'
+import type { Provenance } from '../../record/provenance.ts'
 
 const PYTHON = /^python[\d.]*t?$/
 
@@ -34,7 +34,7 @@ export function pythonsOf(job: Provenance, env: NodeJS.ProcessEnv): string[] {
   })
   const { by, path } = installation()
   // <prefix>/lib/python3.X/site-packages/rankzero_command
-  const ofWheel = by === 'pip' ? [resolve(path, '../../../../bin/python3')] : []
+  const ofWheel = by === 'pip' ? [resolve(path, '../../../bin/python3')] : []
   const all = [...ofJob, ...onPath('python3'), ...onPath('python'), ...ofWheel]
   const found = all.filter(isExecutable)
   return found.filter((one, at) => found.findIndex((other) => isSame(one, other)) === at)

@@ -1,0 +1,1 @@
+"""Records `self.log()` from every rank under `--take`, although a tracker's logger runs on rank 0 only."""
