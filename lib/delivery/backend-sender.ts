@@ -64,6 +64,8 @@ export class BackendSender<Item> {
   catchUp: number | null = 0
   /** Of the last `flush`: the last item that it covers, null until reading has reached the ledger's end. */
   private flushed: { last: number | null } = { last: 0 }
+  /** The reader's next `idle` may be the end that the ledger had before the last `flush`. */
+  private isEndStale = false
 
   constructor(route: Route<Item>, options: BackendSenderOptions) {
     const { backend, name, isOfRows, writer } = route
@@ -114,6 +116,7 @@ export class BackendSender<Item> {
   /** Sends all that the ledger has now, without waiting for more. Returns a test of whether that is over. */
   flush(): () => boolean {
     const flushed: BackendSender<Item>['flushed'] = this.flushed = { last: null }
+    this.isEndStale = true
     this.read()
     return () => this.outbox.standing.settled >= (flushed.last ?? Infinity) || this.outbox.isStuck
   }
@@ -137,6 +140,10 @@ export class BackendSender<Item> {
     while (this.outbox.wants) {
       const read = this.nextItem()
       if (read === null) return
+      if (read === 'idle' && this.isEndStale) {
+        this.isEndStale = false
+        continue
+      }
       this.catchUp = read === 'busy' && this.catchUp !== null ? this.catchUp + 1 : null
       this.hasRead = read === 'idle'
       if (read === 'idle') {

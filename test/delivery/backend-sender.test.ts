@@ -105,3 +105,34 @@ it('gives up an upload only when no bytes have gone out for the time that a send
   sender.close()
   time.mockRestore()
 })
+
+it('a flush covers what was stored while the reader was paused', async () => {
+  let [now, stored] = [0, 2]
+  // Each row uses up a slice.
+  const time = vi.spyOn(clock, 'monotonicMs').mockImplementation(() => now)
+  const state = newState()
+  const rows = jsonlBackend(join(dir, 'rows.jsonl')).rows as Writer<StreamRow>
+  const sender = new BackendSender<StreamRow>({
+    backend: 'jsonl', name: 'jsonl', isOfRows: true, writer: rows,
+    * read() {
+      for (let n = 1; ; yield 'idle') {
+        for (const last = stored; n <= last; now += 10) yield rowOf(n++)
+      }
+    },
+    about: ({ n, at }) => ({ n, at, points: 1, isSkipped: false, figures: null }),
+  }, {
+    state, closing: false, writeStatus: () => {}, report: () => {},
+    commit(note, done) {
+      applyNote(state.standing('jsonl'), note)
+      setImmediate(done)
+    },
+  })
+  for (const isOpen = sender.flush(); !isOpen(); await sleep(5)) sender.tick()
+  stored = 5
+  sender.tick()
+  stored = 6
+  for (const isFlushed = sender.flush(); !isFlushed(); await sleep(5)) sender.tick()
+  sender.close()
+  time.mockRestore()
+  expect(state.standing('jsonl').settled).toBe(6)
+})
