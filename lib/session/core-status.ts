@@ -26,8 +26,16 @@ export function finalStatus(facts: EndFacts): Verdict {
   const failed = failures(ends).map(({ failure }) => failure)
   const stopped = stopOf(ends)
   const status = withEvidence(ends, failed, statusOf(ends, failed, stopped))
-  const isInterrupted = ends.last.some(({ endRecord }) => endRecord?.interrupted === true)
-  return { status: status === 'finished' && isInterrupted ? 'killed' : status, failed, stopped }
+  const isStop = (status === 'finished' || status === 'failed') && wasInterrupted(ends, failed)
+  return { status: isStop ? 'killed' : status, failed, stopped }
+}
+
+/** A framework has handled SIGTERM, and nothing else failed. Its ranks get SIGINT if their parent dies. */
+function wasInterrupted({ last, now }: Ends, failed: readonly Failure[]): boolean {
+  const exits = now.flatMap(({ event }) => event.type === 'command-exit' && isFailure(event) ? [event] : [])
+  return last.some(({ endRecord }) => endRecord?.interrupted === true)
+    && [...failed.filter(({ recovered }) => !recovered), ...exits]
+      .every((one) => blameOf(one) === 'stopped' || blameOf(one) === 'peer')
 }
 
 /** For a session whose workers' exits were not all seen, or whose launcher has given its own exit status. */

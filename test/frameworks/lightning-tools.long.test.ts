@@ -27,9 +27,13 @@ ofNewest('lightning', (scripts) => {
     expect(place.stepsOf('loss', 'tuned')).toEqual(onEach(1, upTo(4)))
   })
 
-  it.each(['ddp_spawn', 'ddp_fork'])('SIGTERM under %s', async (strategy) => {
+  it.each([
+    ['ddp_spawn', false],
+    ['ddp_fork', true],
+  ])('SIGTERM under %s', async (strategy, isSupervised) => {
     const place = scripts()
-    await place.supervised([], [place.python, resolve(import.meta.dirname, 'lightning_sigterm.py'), strategy])
+    const command = [place.python, resolve(import.meta.dirname, 'lightning_sigterm.py'), strategy]
+    await place.either(isSupervised, ['sh', '-c', '"$@"; test $? = 143', 'sh', ...command])
     expect(place.runs().map((run) => place.status(run).status)).toEqual(['killed'])
   })
 

@@ -1,7 +1,9 @@
-"""The ranks get SIGTERM in mid-training. Usage: lightning_sigterm.py STRATEGY"""
+"""All processes get SIGTERM in mid-training, as from a scheduler. Usage: lightning_sigterm.py STRATEGY"""
 
+import os
 import signal
 import sys
+import time
 
 import lightning.pytorch as pl
 import torch
@@ -17,7 +19,11 @@ class Model(pl.LightningModule):
         loss = self.layer(inputs).square().mean()
         self.log("loss", loss)
         if index == 2:
-            signal.raise_signal(signal.SIGTERM)
+            # Lightning's handler runs a collective, which deadlocks if another rank is in a different one.
+            torch.distributed.barrier()
+            if self.global_rank == 0:
+                os.killpg(0, signal.SIGTERM)
+            time.sleep(60)
         return loss
 
     def configure_optimizers(self):
@@ -25,6 +31,7 @@ class Model(pl.LightningModule):
 
 
 if __name__ == "__main__":
+    os.setpgid(0, 0)
     options = {"accelerator": "cpu", "devices": 2, "max_epochs": 1, "log_every_n_steps": 1}
     trainer = pl.Trainer(strategy=sys.argv[1], logger=RankzeroLogger(), enable_progress_bar=False, **options)
     trainer.fit(Model(), torch.utils.data.DataLoader(torch.ones(40, 2), batch_size=2))

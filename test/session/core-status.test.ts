@@ -63,6 +63,9 @@ describe('final status', () => {
     expect(status([interrupted, member(1)])).toMatchObject({ status: 'killed', failed: [] })
     expect(status([interrupted, member(1)], [{ host: 'h', at: 1, event }]).status).toBe('preempted')
     expect(status([interrupted, member(1, gone({ signal: 'SIGKILL' }))]).status).toBe('failed')
+    expect(status([interrupted, member(1, gone({ exit: 130 }))], [commandExit(143)]).status).toBe('killed')
+    expect(status([interrupted, member(1)], [commandExit(1)]).status).toBe('failed')
+    expect(status([member(0), member(1, gone({ exit: 130 }))]).status).toBe('failed')
     expect(status([interrupted, retry, member(1)]).status).toBe('finished')
   })
 

@@ -6,6 +6,7 @@ ranks itself, in `fit()`.
 """
 
 import os
+import signal
 import sys
 from argparse import Namespace
 from collections.abc import Callable, Mapping, Sequence
@@ -67,6 +68,14 @@ def _calling_trainer(logger: "RankzeroLogger") -> Any:
     return None
 
 
+def _watch_sigterm(trainer: Any) -> Callable[[], bool]:
+    """Lightning sets its flag after a collective, which the SIGINT from a dying parent interrupts."""
+    received: list[int] = []
+    handlers = getattr(signal.getsignal(signal.SIGTERM), "signal_handlers", [])
+    handlers.insert(0, lambda number, _: received.append(number))
+    return lambda: bool(received or trainer.received_sigterm)
+
+
 class _Checkpoints(LightningCheckpoints, Callback):  # type: ignore[misc]
     def __init__(self, logger: "RankzeroLogger") -> None:
         super().__init__()
@@ -78,7 +87,7 @@ class _Checkpoints(LightningCheckpoints, Callback):  # type: ignore[misc]
     def on_train_start(self, trainer: Any, pl_module: Any) -> None:
         self._logger._choose_run(True, self.loaded, pl_module)
         # Under ddp_spawn and ddp_fork, Lightning calls no exception hook in the ranks.
-        self.run()._set_interrupted(lambda: bool(trainer.received_sigterm))
+        self.run()._set_interrupted(_watch_sigterm(trainer))
         if self.loaded is not None:
             begin_training(self.run(), None, self.loaded)
 

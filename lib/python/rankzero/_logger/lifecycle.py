@@ -350,8 +350,14 @@ class Lifecycle:
     def _stop_recording(self) -> None:
         self._ending = True
         self._stop.set()
-        if self._output is not None:
-            self._output.close()
+        try:
+            if self._output is not None:
+                self._output.close()
+        finally:
+            # Also after a KeyboardInterrupt, since no later call would write it.
+            self._write_own_end()
+
+    def _write_own_end(self) -> None:
         if sigterm.is_received():
             self._exit = 128 + signal.SIGTERM
             return self.write_end(self._exit, None, "SIGTERM")
