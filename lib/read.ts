@@ -375,7 +375,7 @@ export class RunReader {
    * extremes, a non-finite value, and the first and last step. The rows themselves are unchanged.
    * @param options.x Add the columns `x` and `stepMetric`, for the axis that `define()` declared.
    * @param options.abandoned Select the rows that rewinds and restarts have replaced instead. The column
-   * `branch` tells their stretches of training apart. It excludes `by`, `samples` and `x`.
+   * `branch` identifies the stretch of training of each. It excludes `by`, `samples` and `x`.
    * @throws RankzeroError `USAGE` if `steps` or `samples` is invalid.
    */
   rows<By extends string = never, X extends boolean = false, Abandoned extends boolean = false>(

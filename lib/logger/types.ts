@@ -21,7 +21,7 @@ export type Scalar = number | bigint | boolean | (ArrayBufferView & ArrayLike<nu
 
 /**
  * Metric values by name. Nested objects and maps produce names such as `outer/inner`. A key whose value is
- * `undefined` is left out. Any other value is skipped and counted, with one warning.
+ * `undefined` is omitted. Any other value is skipped and counted, with one warning.
  */
 export type Values =
   { readonly [name: string]: Scalar | Values | undefined | ReadonlyMap<string, Scalar | Values | undefined> }
@@ -57,8 +57,8 @@ export interface LogOptions<Count = any> {
    */
   step?: Count
   /**
-   * Weight of these values in the mean across ranks, such as the batch size. With 0 they are left out of
-   * the mean. Defaults to 1, which is also used if the weight is negative or not finite.
+   * Weight of these values in the mean across ranks, such as the batch size. With 0, the mean excludes
+   * them. Defaults to 1, which is also used if the weight is negative or not finite.
    */
   weight?: Count
 }

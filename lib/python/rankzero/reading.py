@@ -194,7 +194,7 @@ class RunReader:
             x: Adds the columns `x` and `stepMetric`: the value and the name of the axis that
                 `define(step_metric=...)` declared. For a metric without one, `x` is the step.
             abandoned: Returns the rows that rewinds and restarts have replaced instead. The column `branch`
-                tells their stretches of training apart. It excludes `by`, `samples` and `x`.
+                identifies the stretch of training of each. It excludes `by`, `samples` and `x`.
 
         Raises:
             RankzeroError: `USAGE` if `steps` or `samples` is invalid.
