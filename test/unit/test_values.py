@@ -156,15 +156,20 @@ class WholeCalls(ValueTest):
         self.assertEqual(scalars.cpu_floats([number()]), [2])
         self.assertIsNone(scalars.cpu_floats([duration()]))
 
-    def test_gpu_tensors_of_one_dtype_and_shape_share_a_copy(self):
-        def copy_together(tensors):
-            return [[tensor.content for tensor in tensors]] * len(tensors)
+    def test_the_tensors_of_a_gpu_share_a_copy(self):
+        def copy_together(groups):
+            contents = [[tensor.content for tensor in group] for group in groups]
+            return [] if [6] in contents else [contents] * sum(map(len, groups))
 
         self.use(mock.patch.object(scalars, "copy_together", copy_together))
-        given = [GpuTensor(1), Tensor(2), DTensor(GpuTensor(3), (2, True)), GpuTensor(4, dtype="int64")]
-        given += [GpuTensor(5, ndim=1, shape=(1,)), GpuTensor(6, ndim=1, shape=(2,)), None]
-        expected = [[1, 3], 2, [1, 3], [4], [5], [6], None]
-        self.assertEqual(scalars.begin_all(given), (expected, {6: "null"}, True))
+        given = [GpuTensor(1), Tensor(2), GpuTensor(4, dtype="int64"), DTensor(GpuTensor(3), (2, True))]
+        given += [GpuTensor(5, ndim=1, shape=(1,)), GpuTensor(7, device="cuda:1"), None]
+        copy = [[1, 3], [4], [5]]
+        self.assertEqual(
+            scalars.begin_all(given), ([copy, 2, copy, copy, copy, [[7]], None], {6: "null"}, True)
+        )
+        given = [GpuTensor(1), GpuTensor(6, ndim=1, shape=(2,)), GpuTensor(3)]
+        self.assertEqual(scalars.begin_all(given), ([[[1, 3]], 6, [[1, 3]]], {}, True))
 
     def test_gpu_tensors_that_cannot_be_copied_are_read_at_once(self):
         for copy in (mock.Mock(return_value=[]), mock.Mock(side_effect=RuntimeError)):

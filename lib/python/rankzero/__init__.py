@@ -12,7 +12,7 @@ standard library and opens no socket.
 """
 import os
 import sys
-from typing import TYPE_CHECKING, Any, Callable, List, Mapping, Optional, Union
+from typing import TYPE_CHECKING, Any, Callable, List, Mapping, Optional, SupportsFloat, Union
 
 # `rankzero run` puts the client on the path of any interpreter, so pip's check does not cover this.
 if sys.version_info < (3, 11):
@@ -67,7 +67,7 @@ def __dir__() -> List[str]:
 
 def log(
     values: Optional[Mapping[str, Any]] = None, /, *more: Any, step: Optional[int] = None,
-    weight: Optional[float] = None, **odd: Any
+    weight: Optional[SupportsFloat] = None, **odd: Any
 ) -> None:
     """Logs metrics to the active run, like `Run.log`. Without an active run, it warns once and does nothing.
 

@@ -1,8 +1,7 @@
 """The interface of a run. `_logger/worker_run.py` implements it."""
 import types
-from typing import (
-    Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Tuple, Type, TypeVar, Union,
-)
+from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, SupportsFloat, Tuple
+from typing import Type, TypeVar, Union
 
 from ._base.messages import say_once
 from ._logger.config import Config
@@ -107,7 +106,7 @@ class Run:
         return Summary()
 
     def log(
-        self, values: Mapping[str, Any], step: Optional[int] = None, weight: Optional[float] = None
+        self, values: Mapping[str, Any], step: Optional[int] = None, weight: Optional[SupportsFloat] = None
     ) -> None:
         """Logs one value per metric. Once the call returns, the values survive a crash of this process.
 
@@ -122,8 +121,8 @@ class Run:
                 step if one of these metrics already has a value there. The first step is 0, the one
                 after `last_step`, or the one passed to `resume`. With several ranks, a call without a step
                 is stored at the step of the same call on the lowest rank that makes it.
-            weight: The weight of these values in the mean over ranks, such as the batch size. With 0 they are
-                left out of the mean. Defaults to 1.
+            weight: The weight of these values in the mean over ranks, such as the number of tokens. It may be
+                a tensor, like a value. With 0, the mean excludes them. Defaults to 1.
         """
         raise NotImplementedError
 

@@ -191,17 +191,18 @@ class DeviceTensor(Arriving):
 
 
 def _of_torch(value: Any) -> Arriving | None:
-    copies = copy_together([value])
+    copies = copy_together([[value]])
     return copies[0] if copies else None
 
 
-def copy_together(tensors: list[Any]) -> list[Arriving]:
-    """Starts one copy of tensors of the same device, dtype and shape. Empty if they must be read at once.
+def copy_together(groups: list[list[Any]]) -> list[Arriving]:
+    """Starts one copy of tensors of one device. Empty if they must be read at once.
 
-    It is in the order of the current stream, so that what changes a value next comes after the copy.
+    The tensors of a group have the same dtype and shape. The copy is in the order of the current stream, so
+    that what changes a value next comes after it.
     """
-    first, count = tensors[0], len(tensors)
-    if first.is_cpu or first.numel() != 1 or first.is_complex():
+    first, count = groups[0][0], sum(map(len, groups))
+    if first.is_cpu or any(group[0].numel() != 1 or group[0].is_complex() for group in groups):
         return []
     torch, device = sys.modules["torch"], first.device
     # torch.cuda, torch.xpu and others have these; where one has others, or none, this raises.
@@ -209,10 +210,7 @@ def copy_together(tensors: list[Any]) -> list[Arriving]:
     if getattr(module, "is_current_stream_capturing", bool)():
         return []  # It would be a part of the CUDA graph, and done again with each replay.
     stream = module.current_stream(device)
-    if count > 1:
-        with torch.no_grad():
-            first = torch.stack(tensors)
-    source = first.detach().reshape(-1) if first.dim() > 1 else first.detach()
+    sources = [_flat(torch, group) for group in groups]
     size = 1 << (count - 1).bit_length()
     pool = _free.setdefault((device, size), [])
     try:
@@ -224,11 +222,12 @@ def copy_together(tensors: list[Any]) -> list[Arriving]:
     memory, staged = slot.memory, slot.staged
     if count < size:
         memory, staged = memory[:count], staged[:count]
-    if slot.side is None:
-        memory.copy_(source, non_blocking=True)
-    else:
+    # Without a side stream, `staged` is the host's memory.
+    parts = staged.split([len(group) for group in groups]) if len(groups) > 1 else [staged]
+    for part, source in zip(parts, sources):
+        part.copy_(source, non_blocking=True)
+    if slot.side is not None:
         # All copies to the host share one queue, so on the training stream it would wait for an offload.
-        staged.copy_(source)
         slot.event.record(stream)
         stream = slot.side
         stream.wait_event(slot.event)
@@ -237,6 +236,15 @@ def copy_together(tensors: list[Any]) -> list[Arriving]:
             memory.copy_(staged, non_blocking=True)
     slot.event.record(stream)
     return [DeviceTensor(copy, at) for at in range(count)]
+
+
+def _flat(torch: Any, tensors: list[Any]) -> Any:
+    if len(tensors) == 1:
+        values = tensors[0].detach()
+    else:
+        with torch.no_grad():
+            values = torch.stack(tensors)
+    return values.reshape(-1) if values.dim() > 1 else values
 
 
 def _of_dtensor(value: Any) -> Arriving | None:

@@ -3,6 +3,7 @@
 import sys
 from collections import defaultdict
 from collections.abc import Sequence
+from itertools import chain
 from typing import Any
 
 from .device import Arriving, begin, copy_together, is_tensor_type
@@ -38,7 +39,7 @@ def begin_all(values: Sequence[Any]) -> tuple[list[Any], dict[int, str], bool]:
     """Returns the numbers, why each None among them was refused, and whether any is an `Arriving`."""
     numbers: list[Any] = []
     others: list[int] = []
-    groups: dict[Any, list[int]] = defaultdict(list)
+    groups: dict[tuple[Any, Any, Any], list[int]] = defaultdict(list)
     for value in values:
         try:
             kind = _kinds.get(type(value)) or _kind_of(type(value))
@@ -59,11 +60,17 @@ def begin_all(values: Sequence[Any]) -> tuple[list[Any], dict[int, str], bool]:
             others.append(len(numbers))
         numbers.append(value)
     waits = False
-    for places in groups.values():
-        if _replace_by_copies(numbers, places):
+    for device in {key[0] for key in groups}:
+        own = [places for key, places in groups.items() if key[0] == device]
+        if len(own) > 1 and _replace_by_copies(numbers, own):
             waits = True
-        else:
-            others += places
+            continue
+        # A group that cannot be copied must not make the others wait.
+        for places in own:
+            if _replace_by_copies(numbers, [places]):
+                waits = True
+            else:
+                others += places
     causes: dict[int, str] = {}
     for at in others:
         numbers[at], cause = begin(values[at])
@@ -73,14 +80,14 @@ def begin_all(values: Sequence[Any]) -> tuple[list[Any], dict[int, str], bool]:
     return numbers, causes, waits
 
 
-def _replace_by_copies(tensors: list[Any], places: list[int]) -> bool:
+def _replace_by_copies(tensors: list[Any], groups: list[list[int]]) -> bool:
     try:
-        copies = copy_together([tensors[at] for at in places])
+        copies = copy_together([[tensors[at] for at in places] for places in groups])
     except Exception as error:
         if is_foreign(error):
             raise
         return False  # Not every device can stack every dtype.
-    for at, copy in zip(places, copies):
+    for at, copy in zip(chain.from_iterable(groups), copies):
         tensors[at] = copy
     return bool(copies)
 

@@ -3,7 +3,6 @@
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from .._base.values import number_of
 from .arguments import LOG_TAKES, sort_out
 from .recorder import Recorder
 
@@ -22,9 +21,8 @@ def bind(
     return taken["values"], taken.get("step"), taken.get("weight")
 
 
-def weight_of(recorder: Recorder, weight: Any) -> float:
-    """An invalid weight warns, and counts as 1."""
-    number, cause = number_of(weight)
+def weight_of(recorder: Recorder, weight: Any, number: float | None, cause: str) -> float:
+    """Takes the result of reading `weight`. An invalid weight warns, and counts as 1."""
     if number is not None and 0 <= number < float("inf"):
         return abs(float(number))
     recorder.refusals.note("partial weight" if cause == "partial" else "weight", weight)

@@ -13,6 +13,7 @@ from .._base.device import Arriving, never_free
 from .._base.interrupts import is_foreign
 from .._base.limits import EXIT_POLL_MS
 from .._journal.writer import now_ms
+from .log_arguments import weight_of
 from .recorder import Recorder
 from .shapes import Shape, Shapes
 
@@ -27,7 +28,7 @@ class Call:
     __slots__ = ("begun", "mark", "names", "numbers", "step", "time", "weight")
 
     def __init__(
-        self, names: list[str], numbers: list[Any], step: int, weight: float | None, mark: int = 0
+        self, names: list[str], numbers: list[Any], step: int, weight: float | Arriving | None, mark: int = 0
     ) -> None:
         self.names = names
         self.numbers = numbers
@@ -37,6 +38,9 @@ class Call:
         self.time = now_ms()
         self.begun: dict[int, int] = {}
         """Points in the journal before each of its records, so that none is repeated after a signal."""
+
+    def copies(self) -> list[Arriving]:
+        return [each for each in (self.weight, *self.numbers) if isinstance(each, Arriving)]
 
 
 class PendingValues:
@@ -64,10 +68,7 @@ class PendingValues:
             self.settle()
 
     def have_arrived(self) -> bool:
-        return all(
-            number.is_there() for call in self.calls[::-1] for number in call.numbers
-            if isinstance(number, Arriving)
-        )
+        return all(copy.is_there() for call in self.calls[::-1] for copy in call.copies())
 
     def has_any(self, names: Sequence[str]) -> bool:
         """Whether a call with one of these metrics would wait for the pending ones."""
@@ -102,10 +103,11 @@ class PendingValues:
         while self.calls:
             call = self.calls[0]
             try:
+                weight = self._read_weight(call, until)
                 self._read(call, until)
                 if call.numbers:
                     shape = self._shapes.of(tuple(call.names))
-                    self.write(shape, call.numbers, call.step, call.weight, call.mark, call)
+                    self.write(shape, call.numbers, call.step, weight, call.mark, call)
             except Exception as error:
                 if is_foreign(error):
                     raise
@@ -156,8 +158,8 @@ class PendingValues:
         """Waits until `deadline`, without the lock. An interruption cancels any further wait."""
         try:
             for call in list(self.calls):
-                for number in call.numbers:
-                    while isinstance(number, Arriving) and not number.is_over():
+                for copy in call.copies():
+                    while not copy.is_over():
                         if monotonic() >= self.deadline:
                             return
                         sleep(EXIT_POLL_MS / 1000)
@@ -173,6 +175,19 @@ class PendingValues:
 
     def _promise(self, more: int = 0) -> None:
         self._journal.promise(more + sum(len(call.numbers) for call in self.calls))
+
+    def _read_weight(self, call: Call, until: float) -> float | None:
+        if not isinstance(call.weight, Arriving):
+            return call.weight
+        number, cause = call.weight.read(until)
+        if cause != "unfinished":
+            call.weight = weight_of(self._recorder, number, number, cause)
+            return call.weight
+        # With another weight, the values would give a wrong mean.
+        names, call.names, call.numbers, call.weight = call.names, [], [], None
+        self._promise()
+        self._journal.lose(names, "device")
+        return None
 
     def _read(self, call: Call, until: float) -> None:
         names: list[str] = []

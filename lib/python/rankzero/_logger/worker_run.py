@@ -14,18 +14,8 @@ the child's own view of the run (`_heir`).
 import functools
 import os
 from typing import (
-    TYPE_CHECKING,
-    Any,
-    Callable,
-    Dict,
-    Iterable,
-    List,
-    Mapping,
-    Optional,
-    Sequence,
-    TypeVar,
-    Union,
-    cast,
+    TYPE_CHECKING, Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, SupportsFloat, TypeVar,
+    Union, cast,
 )
 
 from .._base.device import Arriving
@@ -160,7 +150,7 @@ class WorkerRun(Run, RunState):
     @sets_busy
     def log(
         self, values: Optional[Mapping[str, Any]] = None, /, *more: Any, step: Optional[int] = None,
-        weight: Optional[float] = None, **odd: Any
+        weight: Optional[SupportsFloat] = None, **odd: Any
     ) -> None:
         # The signature accepts any arguments, so that no call raises a TypeError.
         if not unforked[0]:
@@ -235,17 +225,19 @@ class WorkerRun(Run, RunState):
             self._step = number
             if not isinstance(step, CountedStep):
                 step = self._named_step = number
+        unread = columns[1] if known is None else ()
+        begun, causes, waits = begin_all(unread if weight is None else [*unread, weight])
         if weight is not None:
-            weight = weight_of(recorder, weight)
+            taken, cause = begun.pop(), causes.pop(len(unread), "")
+            weight = taken if isinstance(taken, Arriving) else weight_of(recorder, weight, taken, cause)
         if known is not None:
-            return self._put(*known, step, weight, False)
-        begun, causes, waits = begin_all(columns[1])
+            return self._put(*known, step, weight, waits)
         shape = None if causes else self._shapes.find(columns[0])
         if shape is not None:
             return self._put(columns[0], shape, begun, step, weight, waits)
         names: List[str] = []
         numbers: List[Any] = []
-        waits = False
+        waits = isinstance(weight, Arriving)
         for at, (name, value, taken) in enumerate(zip(*columns, begun)):
             if taken is None:
                 recorder.refuse(causes[at], name, value)
@@ -262,7 +254,7 @@ class WorkerRun(Run, RunState):
 
     def _put(
         self, names: Sequence[str], shape: Shape, numbers: Sequence[Any], step: Optional[int],
-        weight: Optional[float], waits: bool,
+        weight: Any, waits: bool,
     ) -> None:
         if not self._exclusive:
             self._settle(step is not None)
