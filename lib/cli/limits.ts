@@ -15,6 +15,10 @@ export const FOREIGN_HEAD_MS = 5000
 export const PROGRAM_ANSWER_MS = 10_000
 /** Timeout (ms) of the test of the diagnosis checks: importing PyTorch from a network disk is slow. */
 export const TORCH_ANSWER_MS = 60_000
+/** Timeout (ms) of a job of `doctor --gpu`, which also imports PyTorch, and then waits for a hang finding. */
+export const GPU_TEST_MS = 180_000
+/** `doctor --gpu` looks for that finding this often (ms). */
+export const GPU_TEST_LOOK_MS = 500
 /** `sync` tries again this often (ms) to take a run that another process took, and has not opened. */
 export const SYNC_AGAIN_MS = 250
 /**

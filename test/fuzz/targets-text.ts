@@ -172,7 +172,7 @@ const environment: Target = {
 const SUBCOMMANDS: Record<string, () => Command> = {
   run: () => runSubcommand(() => {}), status: statusCommand, export: exportCommand,
   audit: () => auditCommand(() => {}), sync: () => syncCommand(() => {}), console: consoleCommand,
-  doctor: doctorCommand,
+  doctor: () => doctorCommand(() => {}),
 }
 const LINES = [
   ['run', '--nproc', '2', '--project', 'p', '--name=n', '--key', 'k', '--', 'python', 't.py', '--lr', '1'],

@@ -1,22 +1,24 @@
-import type { Command } from 'commander'
+import { Option, type Command } from 'commander'
 import type { BackendCheck } from '../../backend/index.ts'
 import { findSetting } from '../../config/find.ts'
 import { printableAll } from '../../base/printable.ts'
 import { withoutSecrets } from '../../record/secrets.ts'
 import { addBackends, checkNames } from '../options/backend-names.ts'
-import { command, dirOf, type Shared } from '../define.ts'
+import { command, dirOf, type Exit, type Shared } from '../define.ts'
 import type { Diagnosis } from './index.ts'
 import { style, table } from '../io/output.ts'
 import { torchText } from './torch.ts'
 
 interface Flags extends Shared {
   backend?: string
+  gpu?: true
   json?: true
 }
 
-export const doctorCommand = (): Command => command('doctor')
+export const doctorCommand = (exit: Exit): Command => command('doctor')
   .description('Show which rank a process would get here and why, and find problems that affect runs.')
   .option('--backend <B,...>', 'Also check the connection to these backends', addBackends)
+  .addOption(new Option('--gpu', 'Instead, test rankzero on the GPU with your PyTorch').conflicts('backend'))
   .option('--json', 'Print one JSON object')
   .addHelpText('after', `
 The report shows the rank, the world size and the variables that set them; launcher and Python versions;
@@ -30,11 +32,23 @@ work with that version.
 With --backend comet, it also shows the server version, the proxy, whether the API key is valid, the workspace
 and project, the server's clock offset, and the remaining rate limit if the server reports it.
 
+With --gpu, it trains small models for about a minute, with the python3 on PATH and default settings. It
+checks that tensor values arrive exactly, no synchronization is added, a graph capture survives, the weights
+equal those of a run without rankzero, and a NaN and a hang name their rank. It exits with 0 only if all pass.
+
 To see what each rank detects, start doctor with your launcher: rankzero run --nproc 2 -- rankzero doctor
 
-Example:
-  rankzero doctor --json`)
+Examples:
+  rankzero doctor --json
+  rankzero doctor --gpu`)
   .action(async (flags: Flags) => {
+    if (flags.gpu === true) {
+      const { gpuText, testOwnGpu } = await import('./gpu.ts')
+      const report = withoutSecrets(await testOwnGpu(process.env))
+      const text = flags.json === true ? `${JSON.stringify(report)}\n` : gpuText(printableAll(report))
+      process.stdout.write(text)
+      return exit(report.checks.every(({ result }) => result === 'passed') ? 0 : 1)
+    }
     const { diagnose } = await import('./index.ts')
     // Not by the variable: a rank that asks has no key.
     const named = findSetting('backend', { flags: { backend: flags.backend }, env: {} }).value
