@@ -21,7 +21,7 @@ CALLS = ("synchronizations", "collectives", "captures", "graph_nodes", "capture_
 
 def digest(tensors):
     local = [each.to_local() if hasattr(each, "to_local") else each for each in tensors]
-    return hashlib.sha256(b"".join(each.numpy().tobytes() for each in local)).hexdigest()
+    return hashlib.sha256(b"".join(each.cpu().numpy().tobytes() for each in local)).hexdigest()
 
 
 def observe(model, device):
@@ -36,24 +36,23 @@ def observe(model, device):
         return {**seen, "weights": digest(model.state_dict().values())}
     import simulated
 
-    return {
-        **seen,
-        **{name: simulated.count(name) for name in CALLS},
-        "cuda": digest([torch.cuda.get_rng_state(device)]),
-    }
+    seen["cuda"] = digest([torch.cuda.get_rng_state(device)])
+    if simulated.IS_SIMULATED:
+        return {**seen, **{name: simulated.count(name) for name in CALLS}}
+    return {**seen, "weights": digest(model.state_dict().values())}
 
 
 def run_rank(workload, rank, folder):
     os.chdir(folder)
     os.environ.update(RANK=str(rank), LOCAL_RANK=str(rank), WORLD_SIZE="2", CUDASIM_DIR=str(folder))
     os.environ["RANKZERO_ROLE"] = workload.__name__
-    device = torch.device("cpu") if KIND == "cpu" else torch.device("cuda", rank)
-    backend = "gloo"
+    device, backend = torch.device("cpu"), "gloo"
     if workload is workloads.unselected_device:
         device = torch.device("cuda", rank + 1)
     elif KIND == "cuda":
-        torch.cuda.set_device(device)
-        backend = "nccl"
+        import simulated
+
+        device, backend = simulated.select_gpu(), "nccl"
     dist.init_process_group(backend, "file://%s/store" % folder, rank=rank, world_size=2)
     if "RANKZERO_MEETING" in os.environ:
         import rankzero

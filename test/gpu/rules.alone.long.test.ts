@@ -2,16 +2,20 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, type TestContext } from 'vitest'
-import { GpuJob, onEachBackend } from './kit.ts'
+import { GpuJob, onEachBackend, type Backend } from './kit.ts'
 
-onEachBackend((backend) => {
-  async function run(test: TestContext, name: string, ranks: number, env = {}) {
+function runnerOf(backend: Backend) {
+  return async (test: TestContext, name: string, ranks: number, env = {}) => {
     const { place, started } = await GpuJob.start(test, ['rules.py', name], { backend, ranks, env })
     const { code, stderr } = await started.ended
     expect(code, stderr).toBe(0)
     const result: unknown = JSON.parse(readFileSync(join(place.root, `result-${ranks - 1}.json`), 'utf8'))
     return { place, result, stderr }
   }
+}
+
+onEachBackend((backend) => {
+  const run = runnerOf(backend)
 
   it('queries only in relaxed mode, no capturing or external stream, and no other device', async (test) => {
     const { place, result } = await run(test, 'queries', 2)
@@ -74,6 +78,17 @@ onEachBackend((backend) => {
 })
 
 onEachBackend((backend) => {
+  it('takes a weight in the copy of the values, without waiting', async (test) => {
+    const { place, result } = await runnerOf(backend)(test, 'weighted', 2)
+    // Each shape is gathered on the GPU, and one copy goes to the host.
+    expect(result).toEqual({ synchronizations: 0, copies: 3, idle: false })
+    const points = place.points('latest', '--metric', 'loss').filter(({ step }) => step === 1)
+    expect(points.toSorted((a, b) => a.rank - b.rank).map(({ rank, value, weight }) => [rank, value, weight])).toEqual([
+      [0, 0.5, 300],
+      [1, 0.5, 301],
+    ])
+  })
+
   it('aborts a diverged job without a synchronization or a new kernel', async (test) => {
     const options = { backend, ranks: 2, flags: ['--on-nan', 'abort'] }
     const { place, started } = await GpuJob.start(test, ['rules.py', 'diverged'], options)

@@ -165,7 +165,7 @@ def many_values(device):
         torch.ones(shape, dtype=dtype, device=where)
         for shape in ((), (1, 1))
         for dtype in (torch.half, torch.int64)
-        for where in (0, 0, 1, "cpu")
+        for where in (0, 0, 1 % sim.GPUS, "cpu")
     ]
 
     def launches(call):
@@ -185,6 +185,26 @@ def many_values(device):
     return result
 
 
+def weighted(device):
+    """Behind a kernel of 2 s, a loss with its number of tokens. Doubles need no kernel, so they are real."""
+    Path("loading").touch()
+    run, loss = rankzero.run, torch.tensor(0.5, dtype=torch.float64).to(device)
+    tokens = torch.tensor([300.0 + sim.rank()], dtype=torch.float64).to(device)
+    integer = tokens.long()
+    run.log({"loss": loss, "integer": integer}, step=0, weight=tokens)
+    torch.cuda.synchronize()
+    sim.compute(2000)
+    busy = torch.cuda.current_stream().record_event()
+    before = {name: sim.count(name) for name in ("synchronizations", "copies")}
+    run.log({"loss": loss}, step=1, weight=tokens)
+    result = {name: sim.count(name) - count for name, count in before.items()}
+    run.log({"by_integer": loss}, step=1, weight=integer)
+    result["idle"] = busy.query()
+    tokens.copy_(loss)
+    busy.synchronize()
+    return result
+
+
 def compression(device):
     """The GPU of rank 1 takes 200 ms longer."""
     model = sim.model(100 + 200 * sim.rank(), layers=4).to(device)
@@ -195,8 +215,9 @@ def compression(device):
 
 def another_gpu(_):
     """The current device is not the model's."""
-    model, cache = torch.nn.Linear(4, 4).to(5), torch.empty(2**30, dtype=torch.uint8, device=5)
-    model(torch.ones(4, device=5)).sum().backward()
+    last = sim.GPUS - 1
+    model, cache = torch.nn.Linear(4, 4).to(last), torch.empty(2**30, dtype=torch.uint8, device=last)
+    model(torch.ones(4, device=last)).sum().backward()
     torch.optim.SGD(model.parameters(), lr=0.1).step()
     Path("loading").touch()
     return {"bytes": cache.numel()}

@@ -1,6 +1,7 @@
 """What the training scripts on the simulated GPU share. Everything else in them is ordinary CUDA code.
 
 A test starts a fault by creating a file with its name. FAULTY is the rank that has it.
+hardware.py runs the same scripts on real GPUs, whose number is GPUS.
 """
 
 import ctypes
@@ -16,18 +17,25 @@ import torch
 import torch.distributed as dist
 
 _library = ctypes.CDLL("libcuda.so.1")
-_library.cudasim_count.restype = ctypes.c_int64
+IS_SIMULATED = hasattr(_library, "cudasim_count")
+if IS_SIMULATED:
+    _library.cudasim_count.restype = ctypes.c_int64
+GPUS = int(os.environ.get("GPUS", "8"))
+CYCLES_PER_MS = 1e6 if IS_SIMULATED else 2e6
 STEP_MS = 100
 
 
 def count(name):
-    """A counter of the simulator, such as `synchronizations`. `contexts` has a bit per device."""
-    return _library.cudasim_count(name.encode())
+    """A counter of the simulator, such as `kernels`; NaN on hardware. `contexts` has a bit per GPU."""
+    return _library.cudasim_count(name.encode()) if IS_SIMULATED else float("nan")
 
 
 def fail_device():
-    """An uncorrectable ECC error."""
-    _library.cudasim_fail(214)
+    """An uncorrectable ECC error. On hardware, a device-side assert."""
+    if IS_SIMULATED:
+        _library.cudasim_fail(214)
+    else:
+        torch._assert_async(torch.zeros((), device="cuda"))
 
 
 def rank():
@@ -68,15 +76,23 @@ def launch(main):
                 sys.exit(1)
 
 
+def select_gpu():
+    if int(os.environ["WORLD_SIZE"]) > GPUS:
+        # NCCL refuses two ranks on one GPU, unless it takes them for two hosts.
+        os.environ.update(NCCL_HOSTID=f"rank-{rank()}", NCCL_SOCKET_IFNAME="lo", NCCL_IB_DISABLE="1")
+    torch.cuda.set_device(rank() % GPUS)
+    return torch.device("cuda", rank() % GPUS)
+
+
 def connect(**options):
-    torch.cuda.set_device(rank())
+    device = select_gpu()
     dist.init_process_group("nccl", **options)
-    return torch.device("cuda", rank())
+    return device
 
 
 def compute(ms):
     """Queues a kernel of this length, or three times as long on a slow GPU."""
-    torch.cuda._sleep(int(ms * 1e6 * (3 if has_fault("slow_gpu") else 1)))
+    torch.cuda._sleep(int(ms * CYCLES_PER_MS * (3 if has_fault("slow_gpu") else 1)))
 
 
 def read_shard():
@@ -134,7 +150,7 @@ def batches(steps=100_000, ms=0, workers=0):
     """Yields (step, batch on the GPU) from a DataLoader that takes `ms` per batch."""
     loader = torch.utils.data.DataLoader(Batches(steps, ms), batch_size=None, num_workers=workers)
     for step, batch in enumerate(loader):
-        yield step, batch.pin_memory().to(rank(), non_blocking=True)
+        yield step, batch.pin_memory().to(rank() % GPUS, non_blocking=True)
 
 
 def train_step(module, optimizer, batch):

@@ -2,6 +2,7 @@
 
 import copy
 import gc
+import os
 import sys
 import weakref
 
@@ -268,3 +269,5 @@ ON_BOTH = [
 WORKLOADS = {"cpu": [*ON_BOTH, power_sgd_hook], "cuda": [*ON_BOTH, cuda_graph, unselected_device]}
 if IS_OLDEST:  # Its FSDP2 needs CUDA.
     WORKLOADS["cpu"].remove(fsdp2)
+if int(os.environ.get("GPUS", "8")) < 3:
+    WORKLOADS["cuda"].remove(unselected_device)
