@@ -1,7 +1,7 @@
 /** Runs as lists and legends show them: by what tells them apart. */
 import { computed } from '@preact/signals'
 import type { JSX } from 'preact'
-import { runLabels } from '../../reader/core-labels.ts'
+import { runLabels, titleOf } from '../../reader/core-labels.ts'
 import type { RunLine } from '../types.ts'
 import { highlightedRun } from './highlight.ts'
 import { widestOf } from './ruler.ts'
@@ -10,7 +10,7 @@ import { filteredRuns, runs, view } from './store.ts'
 /** Characters at the end of a name that stay when it is cut. Seeds and variants are usually there. */
 const TAIL_CHARS = 10
 
-export const nameOf = ({ name, project, id }: RunLine): string => name || project || id
+export const nameOf = (run: RunLine): string => titleOf(run) || run.project || run.id
 
 let labeled: { by: string; runs: readonly RunLine[]; labels: ReadonlyMap<string, string> } = {
   by: '',

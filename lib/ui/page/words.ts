@@ -24,8 +24,8 @@ export function since(ms: number | null, now = Date.now()): string {
   return min < 48 * 60 ? `${Math.floor(min / 60)} h ago` : `${Math.floor(min / 60 / 24)} d ago`
 }
 
-export const titleOf = ({ project, name, id }: Pick<RunLine, 'project' | 'name' | 'id'>): string =>
-  [project, name].filter((part) => part !== '').join(' · ') || id
+export const titleOf = ({ project, name, key, id }: RunLine): string =>
+  [project, name || key].filter(Boolean).join(' · ') || id
 
 /** A shape besides the colour, for those who do not see it. */
 export function sign(state: string, status: string | null): { text: string; kind: string } {
