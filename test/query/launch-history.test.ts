@@ -113,6 +113,15 @@ it('keeps the config, first step and ending of each launch, and merges the confi
   expect(shown(state)).toMatchObject({ user: 'a', params: [{ value: 3 }, { value: 5 }] })
 })
 
+it.each([
+  [{ command: 'train 2' }, { command: 'train 2', launch: 'sh job 2' }],
+  [{ host: 'gone before it was asked' }, { command: 'sh job 2' }],
+])("does not show an earlier launch's command as that of the ranks: %j", (made, expected) => {
+  const { state } = runOf({ made: { command: 'train 1' } }, { made })
+  const { command, launch } = state.runMetadata.provenance.view('sh job 2') ?? {}
+  expect({ command, launch }).toEqual(expected)
+})
+
 it('has the same history after its launches were archived, and after a snapshot', () => {
   const { state, ledger } = runOf(...PLANS)
   const archived = replayed(ledger.list, EAGER, [ledger.list.length - 5])

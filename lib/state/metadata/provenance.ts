@@ -47,11 +47,17 @@ export class Provenance {
     }
     // A rank may be gone before anybody asks how it was started.
     if (typeof launch === 'string') {
-      const { command = launch } = shown
+      const command = this.lacksNewestCommand() ? launch : shown['command'] ?? launch
       shown['command'] = command
       if (command !== launch) shown['launch'] = launch
     }
     return { ...shown, ...differs.length === 0 ? {} : { differs } }
+  }
+
+  /** The ranks' command, if there is one, is then that of an earlier launch. */
+  private lacksNewestCommand(): boolean {
+    const all = [...this.facts.byLaunch()].filter(([{ kind }]) => kind !== 'pool')
+    return all.sort(([a], [b]) => a.started - b.started).at(-1)?.[1].has('command') === false
   }
 }
 
