@@ -47,7 +47,7 @@ class DeviceWeights(ClientTest):
         run.log({"a": 1}, step=0, weight=Later(-3))
         run.log({"a": 1}, step=1, weight=4)
         self.assertEqual(self.weights(), [(0, 1), (1, 4)])
-        self.assertIn("a weight must be finite and not negative", self.stderr())
+        self.assertIn("a weight must be one finite number", self.stderr())
 
     def test_values_are_lost_with_a_weight_that_never_arrives(self):
         run = rankzero.init()

@@ -31,7 +31,7 @@ CAUSES = {
 """Each cause of a refusal: what is wrong with the value, and what to do."""
 
 NOTES = {
-    "weight": ("a weight must be finite and not negative; using 1 instead",
+    "weight": ("a weight must be one finite number, and not negative; using 1 instead",
                "Pass 0 or a positive number as weight=."),
     "partial weight": ("this rank holds only a part of the DTensor's value; using a weight of 1 instead",
                        "Pass weight=weight.to_local(), or a number."),
