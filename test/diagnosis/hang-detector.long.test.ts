@@ -165,6 +165,17 @@ describe('a hang', () => {
     expect(job.run(40)).toMatchObject([{ ranks: [], message: expect.stringContaining('origin unknown') }])
   })
 
+  it.each([
+    [[8, 7, 8], [1]],
+    [[7, 8, 7], []],
+    [[8, 7], []],
+  ])('with unfinished collectives of the numbers %j, names %j, and takes as long', (numbers, ranks) => {
+    const job = new Job(numbers.length, [])
+    for (const [rank, number] of numbers.entries()) job.ranks[rank]!.wait('all_reduce', { group: '0', number })
+    expect(job.run(100)).toEqual([])
+    expect(job.run(40)).toMatchObject([{ ranks }])
+  })
+
   it('takes longer if the culprit uses CPU at one line, which may be one long computation', () => {
     const job = new Job(3, [2])
     const spin = (): void => void (job.ranks[2]!.os.mainCpuMs += 1000)

@@ -76,6 +76,13 @@ onEachBackend((backend) => {
 })
 
 describe('other settings', { concurrent: true }, () => {
+  it('names the rank whose larger collective has ended on its peers', async (test) => {
+    const options = { backend: DEFAULT_BACKEND, ranks: 3, faulty: 1, env: { CUDASIM_SHORTER_ENDS: '1' } }
+    const job = await GpuJob.start(test, ['incidents.py', 'other_size'], options)
+    const { message } = await job.finding('hang')
+    expect(message).toMatch(/^Rank 1 calls all_reduce in other_size .*; ranks 0, 2 wait in all_reduce$/)
+  })
+
   it('finds a hang without the Flight Recorder, and says once that it is off', async (test) => {
     const options = { backend: DEFAULT_BACKEND, ranks: 2, faulty: 1, env: { TORCH_FR_BUFFER_SIZE: '0' } }
     const job = await GpuJob.start(test, ['incidents.py', 'stuck_worker'], options)

@@ -11,7 +11,7 @@ export interface Blame {
   /**
    * `absent`: the culprits have not joined. `mismatch`: the ranks called different collectives, and the
    * culprits are the minority, if there is one. `size`: the same, for one collective with different sizes.
-   * `unknown`: all ranks wait, for no visible reason.
+   * `unknown`: all ranks wait, for no visible reason. The culprits, if any, are behind the others.
    */
   cause: 'absent' | 'mismatch' | 'size' | 'unknown'
   culprits: RankWatch[]
@@ -89,7 +89,19 @@ export function blame(ranks: readonly RankWatch[]): Blame | null {
       waiting: waiting.filter((one) => !computing.includes(one)),
     }
   }
-  return mismatch(waiting) ?? { cause: 'unknown', culprits: [], waiting }
+  return mismatch(waiting) ?? behind(waiting)
+}
+
+/**
+ * Finds a minority that has not reached the collective in which the others wait. With NCCL, a call of another
+ * size may end on some ranks only, so that no two ranks show a mismatch under one number.
+ */
+function behind(waiting: RankWatch[]): Blame {
+  const [largest = []] = groupBy(waiting, ({ pending }) => JSON.stringify(pending ?? null))
+  const call = largest[0]?.pending
+  const isMajority = call != null && 2 * largest.length > (call.members?.length ?? waiting.length)
+  const culprits = isMajority ? waiting.filter((rank) => hasNotJoined(rank, call)) : []
+  return { cause: 'unknown', culprits, waiting: waiting.filter((rank) => !culprits.includes(rank)) }
 }
 
 /** Finds ranks that called different collectives under the same number of the same process group. */
