@@ -106,7 +106,7 @@ class Probe:
         for event in EVENTS.keys() - {"close"}:
             self._callbacks[event] = [each for each in self._callbacks[event] if each[0] != check]
         text = reason if isinstance(reason, str) else "%s: %s" % (type(reason).__name__, reason)
-        self.disabled[check] = text[:REASON_CHARS_MAX]
+        self.disabled[check] = text.partition("\n")[0][:REASON_CHARS_MAX]
         self.emit("disabled", check=check, reason=self.disabled[check])
 
     def identify(self, identity: dict[str, Any]) -> None:
