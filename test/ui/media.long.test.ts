@@ -1,4 +1,5 @@
 /** Pictures, sounds, tables and pages of a run in a real browser. */
+import { userInfo } from 'node:os'
 import type { Locator } from 'playwright-core'
 import { afterAll, beforeAll, expect, it, test } from 'vitest'
 import type { MediaAnswers } from '../../lib/ui/model/core-media.ts'
@@ -218,7 +219,12 @@ it('the overview has a nested, searchable config, best values and the command, w
   const config = region('Config')
   expect(await config.locator('details details').innerText()).toMatch(/^head\s+dropout\s+0\.25$/)
   expect(await config.getByText(ODD).count()).toBe(2)
-  expect(await region('Notes and tags').locator('dd').allTextContents()).toEqual([ODD, 'base', 'seen'])
+  expect(await region('Notes and tags').locator('dd').allTextContents()).toEqual([
+    ODD,
+    'base',
+    'seen',
+    userInfo().username,
+  ])
   expect(await region('Summary').locator('dl').innerText()).toMatch(/^verdict\s+good$/)
   const loss = await region('Metrics').locator('td').allTextContents()
   expect(loss).toEqual(['loss', '2 step 20', '1min, step 10'])
