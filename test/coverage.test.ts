@@ -107,6 +107,7 @@ it.each([
   'sweep views',
   'a read-only link',
   'tested on a simulator',
+  'doctor --gpu',
   'a skill for coding agents',
 ])('CI tests the README\'s "%s"', (claim) => {
   expect(read('README.md').replace(/\s+/g, ' ')).toContain(claim)

@@ -70,6 +70,7 @@ def main() -> None:
         for at in range(len(loggers)):
             logger = loggers[(turn + at) % len(loggers)]
             results[logger].append(measure(logger, arguments))
+            print(f"round {turn + 1}, {logger}: {results[logger][-1]['ms']}", file=sys.stderr)
     report(results)
 
 

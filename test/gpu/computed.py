@@ -12,9 +12,12 @@ import time
 from pathlib import Path
 
 import torch
+import torch._inductor.config
 from torch import nn
 
 NAME, DEVICE = sys.argv[1], torch.device(sys.argv[2])
+# Inductor otherwise chooses its reductions by timing them, so two runs may round differently.
+torch._inductor.config.deterministic = True
 logged = []
 run = None
 

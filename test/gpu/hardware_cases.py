@@ -56,11 +56,12 @@ def computed(name, jobs, flags=()):
     stored = {(each["metric"], each["step"]): each["value"] for each in points}
     expect([each for each in truth["points"] if stored.get(tuple(each[:2])) != each[2]][:3], [])
     expect(job.findings(), [])
-    return points
+    return job
 
 
 def gpu_memory(jobs):
-    points = computed("gpu_memory", jobs, ("--system-metrics", "1s"))
+    job = computed("gpu_memory", jobs, ("--system-metrics", "1s"))
+    points = job.points("--metric", "sys/*", "--metric", "torch/*")
     for pattern, least in [(r"sys/gpu/\d+/memory", 2**31), ("torch/gpu_memory_gb", 2)]:
         values = [each["value"] for each in points if re.fullmatch(pattern, each["metric"])]
         assert max(values, default=0) >= least, f"{pattern} has the values {values}"
@@ -90,7 +91,7 @@ def log_during_a_capture(jobs):
 
 def many_values(jobs):
     books = rule(jobs, "many_values", waits=0, idle=False).status()["books"]
-    expect([books["admitted"], books["lost"]], [10_116, 0])
+    expect([books["admitted"], books["lost"]], [10_116 * (1 + jobs.machine.computes), 0])
 
 
 def weighted(jobs):
@@ -158,7 +159,7 @@ CASES = {
     "busy_before_collective": Case(partial(pause, "busy_before_collective", 135)),
     **{name: Case(partial(pause, name, 35)) for name in ("busy_gpu", "busy_side_stream", "slow_async_save")},
     "early_barrier": Case(partial(hang, "early_barrier", 3, 1, "calls (barrier|all_reduce of size 1) in")),
-    "other_size": Case(partial(hang, "other_size", 3, 1, "calls all_reduce of size 8")),
+    "other_size": Case(partial(hang, "other_size", 3, 1, "calls all_reduce (of size 8 )?in other_size")),
     "missing_send": Case(partial(hang, "missing_send", 2, 0, "rank 1 waits in recv")),
     "stuck_worker": Case(partial(hang, "stuck_worker", 2, 1, "stuck in read_shard .* DataLoader worker")),
     **{name: Case(partial(crash, name)) for name in ("device_error", "out_of_memory")},

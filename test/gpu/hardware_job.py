@@ -61,8 +61,8 @@ class Job:
     def status(self):
         return json.loads(self.ask("status", "--json"))
 
-    def points(self):
-        return [json.loads(line) for line in self.ask("export", "--points").splitlines()]
+    def points(self, *flags):
+        return [json.loads(line) for line in self.ask("export", "--points", *flags).splitlines()]
 
     def findings(self):
         """The simulator computes nothing, so there the checks of values mean nothing."""

@@ -173,13 +173,19 @@ def many_values(device):
         call()
         return sim.count("kernels") + sim.count("copies") - before
 
+    def log_all(step):
+        own = launches(lambda: run.log({"wide/%d" % at: each for at, each in enumerate(values)}, step=step))
+        for at in range(100):
+            run.log({"single/%d" % at: values[at]}, step=step)
+        run.log({"mixed": dict(enumerate(mixed))}, step=step)
+        return own
+
+    if not sim.IS_SIMULATED:  # The first launch of a kernel may wait for the device.
+        log_all(0)
     floor, waits = launches(lambda: torch.stack(values).cpu()), sim.count("synchronizations")
     sim.compute(8000)
     busy = torch.cuda.current_stream().record_event()
-    own = launches(lambda: run.log({"wide/%d" % at: each for at, each in enumerate(values)}, step=0))
-    for at in range(100):
-        run.log({"single/%d" % at: values[at]}, step=0)
-    run.log({"mixed": dict(enumerate(mixed))}, step=0)
+    own = log_all(1)
     result = {"extra": own - floor, "waits": sim.count("synchronizations") - waits, "idle": busy.query()}
     busy.synchronize()
     return result
