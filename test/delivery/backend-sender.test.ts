@@ -132,7 +132,10 @@ it('a flush covers what was stored while the reader was paused', async () => {
   sender.tick()
   stored = 6
   for (const isFlushed = sender.flush(); !isFlushed(); await sleep(5)) sender.tick()
+  const { settled } = state.standing('jsonl')
+  // The end closes the file.
+  for (; !sender.outbox.done; await sleep(5)) sender.finish('finished')
   sender.close()
   time.mockRestore()
-  expect(state.standing('jsonl').settled).toBe(6)
+  expect(settled).toBe(6)
 })

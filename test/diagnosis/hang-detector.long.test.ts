@@ -171,7 +171,8 @@ describe('a hang', () => {
     [[8, 7], []],
   ])('with unfinished collectives of the numbers %j, names %j, and takes as long', (numbers, ranks) => {
     const job = new Job(numbers.length, [])
-    for (const [rank, number] of numbers.entries()) job.ranks[rank]!.wait('all_reduce', { group: '0', number })
+    for (const [rank, number] of numbers.entries())
+      job.ranks[rank]!.wait('all_reduce', { group: '0', number })
     expect(job.run(100)).toEqual([])
     expect(job.run(40)).toMatchObject([{ ranks }])
   })

@@ -83,7 +83,9 @@ onEachBackend((backend) => {
     // Each shape is gathered on the GPU, and one copy goes to the host.
     expect(result).toEqual({ synchronizations: 0, copies: 3, idle: false })
     const points = place.points('latest', '--metric', 'loss').filter(({ step }) => step === 1)
-    expect(points.toSorted((a, b) => a.rank - b.rank).map(({ rank, value, weight }) => [rank, value, weight])).toEqual([
+    expect(
+      points.toSorted((a, b) => a.rank - b.rank).map(({ rank, value, weight }) => [rank, value, weight]),
+    ).toEqual([
       [0, 0.5, 300],
       [1, 0.5, 301],
     ])

@@ -115,7 +115,7 @@ it('keeps the config, first step and ending of each launch, and merges the confi
 
 it.each([
   [{ command: 'train 2' }, { command: 'train 2', launch: 'sh job 2' }],
-  [{ host: 'gone before it was asked' }, { command: 'sh job 2' }],
+  [{ directory: '/work' }, { command: 'sh job 2' }],
 ])("does not show an earlier launch's command as that of the ranks: %j", (made, expected) => {
   const { state } = runOf({ made: { command: 'train 1' } }, { made })
   const { command, launch } = state.runMetadata.provenance.view('sh job 2') ?? {}
