@@ -7,10 +7,14 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { MlflowServer, read } from '../backend/mlflow-server.ts'
 import { NpmPlace, ok, toolOf } from './npm.ts'
 
-/** A learning rate of 1 diverges after three steps. */
-const STAGE = `import { init } from 'rankzero'
+/** A learning rate of 1 diverges after three steps. The ranks meet first, as those of a process group do. */
+const STAGE = `import { existsSync, writeFileSync } from 'node:fs'
+import { setTimeout } from 'node:timers/promises'
+import { init } from 'rankzero'
 const [stage, lr] = [process.argv[2], Number(process.argv[3])]
 const run = init({ config: { stage, lr } })
+writeFileSync([stage, lr, run.rank].join('-'), '')
+while (!existsSync([stage, lr, 1 - run.rank].join('-'))) await setTimeout(10)
 const first = stage === 'pretrain' && lr < 1 ? 3 : 0
 for (let step = first; step < first + 3; step++) run.log({ loss: lr }, { step })
 if (lr >= 1) throw new Error('diverged')
