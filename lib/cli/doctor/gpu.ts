@@ -13,7 +13,7 @@ import { listRuns } from '../../reader/find-run.ts'
 import { style, table } from '../io/output.ts'
 import { GPU_TEST_LOOK_MS, GPU_TEST_MS } from '../limits.ts'
 import { judge, type GpuCheck, type Seen } from './core-gpu.ts'
-import { onPath } from './programs.ts'
+import { pythonOnPath } from './programs.ts'
 
 /** `doctor --gpu --json`. */
 export interface GpuReport {
@@ -104,7 +104,7 @@ async function runJob(job: string, ranks: number, root: string, options: GpuTest
 
 /** With the Python on `PATH`. After a signal, the jobs end and their files are removed first. */
 export async function testOwnGpu(env: NodeJS.ProcessEnv): Promise<GpuReport> {
-  const python = onPath('python3', env) ?? onPath('python', env)
+  const python = pythonOnPath(env)
   if (python === null) throw cannotRun('there is no python3 on PATH')
   const stop = new AbortController()
   const abort = (name: NodeJS.Signals): void => stop.abort(name)

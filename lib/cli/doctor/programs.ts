@@ -96,6 +96,9 @@ export function answer(
   })
 }
 
+export const pythonOnPath = (env: NodeJS.ProcessEnv): string | null =>
+  onPath('python3', env) ?? onPath('python', env)
+
 export function onPath(name: string, env: NodeJS.ProcessEnv): string | null {
   const places = (env['PATH'] ?? '').split(delimiter).map((dir) => join(dir || '.', name))
   return places.find((path) => existsSync(path)) ?? null

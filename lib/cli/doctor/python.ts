@@ -6,7 +6,7 @@ import { VERSION as FORMAT } from '../../journal/format.ts'
 import { pythonDir } from '../../launch/command.ts'
 import { VERSION } from '../../base/package.ts'
 import type { Finding } from '../../backend/index.ts'
-import { answer, onPath } from './programs.ts'
+import { answer, pythonOnPath } from './programs.ts'
 
 /** What `import rankzero` gives. */
 export interface Client {
@@ -39,7 +39,7 @@ const CODE = [
 
 /** `adds`: `rankzero run` appends our client's directory to PYTHONPATH. */
 export async function findPython(env: NodeJS.ProcessEnv, adds: boolean): Promise<Python | null> {
-  const path = onPath('python3', env) ?? onPath('python', env)
+  const path = pythonOnPath(env)
   if (path === null) return null
   const own = adds ? pythonDir() : null
   const inRun = { ...env, PYTHONPATH: [env['PYTHONPATH'], own].filter(Boolean).join(delimiter) }

@@ -3,7 +3,7 @@ import type { Finding } from '../../backend/index.ts'
 import { pythonDir } from '../../launch/command.ts'
 import { lossWithout } from '../../record/check-text.ts'
 import { TORCH_ANSWER_MS } from '../limits.ts'
-import { answer, onPath } from './programs.ts'
+import { answer, pythonOnPath } from './programs.ts'
 
 export interface TorchChecks {
   version: string | null
@@ -26,7 +26,7 @@ else:
 
 /** Null without Python or PyTorch. */
 export async function checkTorch(env: NodeJS.ProcessEnv): Promise<TorchChecks | null> {
-  const python = onPath('python3', env) ?? onPath('python', env)
+  const python = pythonOnPath(env)
   const client = pythonDir()
   if (python === null || client === null) return null
   // Under `rankzero run`, the test must not start a second probe that reports to the job.

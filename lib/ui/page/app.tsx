@@ -11,6 +11,7 @@ import { List } from './list.tsx'
 import { useAccess } from './manage.ts'
 import { storageProblem } from './preferences.ts'
 import { ProjectPicker } from './project-picker.tsx'
+import { nameOf } from './run-name.tsx'
 import { RunPage } from './run-page.tsx'
 import { OpenPanel } from './side-panel.tsx'
 import { LinkedStep } from './step/panel.tsx'
@@ -31,7 +32,7 @@ const title = computed(() => {
   if (report.value.title !== '') return report.value.title
   if (page.value !== 'run') return (page.value === 'artifacts' && artifact.value) || PAGES[page.value]
   const run = runs.value.get(runId.value)
-  return run?.name || run?.key || run?.project || runId.value
+  return run === undefined ? runId.value : nameOf(run)
 })
 
 export function App(): JSX.Element {
