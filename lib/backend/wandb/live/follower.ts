@@ -65,7 +65,7 @@ export class Follower {
   }
 
   get #status(): RunStatus {
-    return present(this.#latest, 'a backend is told the status first')
+    return present(this.#latest, 'a backend receives the status first')
   }
 
   get #failure(): CallError | null {
