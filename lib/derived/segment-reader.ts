@@ -1,15 +1,14 @@
 /** Reads the wanted columns of a segment. Every byte is verified before any record is returned. */
+import { valueAt } from '../base/assert.ts'
+import { greatest, least } from '../base/extremes.ts'
 import type { Members } from '../state/membership/members.ts'
-import type { Member, Shape } from '../state/model.ts'
-import type { GroupOutline } from '../wire/index.ts'
+import { isSplit, type CallShape, type Member, type Shape } from '../state/model.ts'
+import { SplitRecords, type RecordColumns } from '../state/split-records.ts'
 import { partsOf } from './bundles.ts'
 import { readColumnPlaces } from './column-table.ts'
 import type { Derived } from './manifest.ts'
 import { decodeChunk, type Chunk } from './parquet-chunk.ts'
 import type { SegmentExtent, SegmentFile, SegmentIndex, Segments, StepRange } from './segment-schema.ts'
-
-/** Records by column. `read` copies the values of one wanted metric. */
-export type RecordColumns = Pick<GroupOutline, 'count' | 'steps' | 'seqs' | 'times' | 'weights' | 'read'>
 
 export interface SpanRecords extends RecordColumns {
   member: Member
@@ -24,7 +23,8 @@ export interface SegmentQuery {
   overlaps(range: StepRange): boolean
 }
 
-interface Located extends Pick<SpanRecords, 'member' | 'shape' | 'range' | 'count'> {
+interface Located extends Pick<SpanRecords, 'member' | 'range' | 'count'> {
+  shape: CallShape
   row: number
 }
 
@@ -56,12 +56,14 @@ export function readSegment(
   if (index === null) return null
   const all = locate(index, members)
   if (all === null) return null
-  const spans = all.filter(({ shape, range }) => query.wanted.has(shape) && query.overlaps(range))
+  const isWanted = (shape: CallShape): boolean =>
+    isSplit(shape) ? shape.parts.some(isWanted) : query.wanted.has(shape)
+  const spans = all.filter(({ shape, range }) => isWanted(shape) && query.overlaps(range))
   if (spans.length === 0) return []
 
   const firsts = firstsOf(all)
   const entries = [...new Set(spans.map(({ shape }) => shape))].flatMap((shape) =>
-    wantedColumns(query.wanted.get(shape)!, firsts.get(shape)!.entry),
+    wantedColumns(shape, query, firsts.get(shape)!.entry),
   )
   const places = readColumnPlaces(index.columns, entries, (ranges) => derived.readRanges(segment, ranges))
   if (places === null) return null
@@ -72,23 +74,47 @@ export function readSegment(
   const [steps, seqs, times, someWeights] = chunks as Float64Array[]
   const weights = spread(someWeights!, index.weighted, steps!.length)
   const wanted = new Map(entries.map((entry, i) => [entry, i]))
-  return spans.map(({ row, ...span }): SpanRecords => {
-    const { shape, count } = span
+  return regrouped(spans, query, ({ row, shape, count }) => {
     const part = (column: Float64Array): Float64Array => column.subarray(row, row + count)
     const first = firsts.get(shape)!
     return {
-      ...span,
+      count,
       steps: part(steps!),
       seqs: part(seqs!),
       times: part(times!),
       weights: weights !== null && !part(weights).every(Number.isNaN) ? part(weights) : null,
       read(column, out, to) {
         const i = wanted.get(first.entry + column)!
-        const from = places[i]!.start + row - first.row
-        out.set(chunks[fixed.length + i]!.subarray(from, from + count), to)
+        const [chunk, from] = [chunks[fixed.length + i]!, places[i]!.start + row - first.row]
+        if (count === 1) out[to] = valueAt(chunk, from)
+        else out.set(chunk.subarray(from, from + count), to)
       },
     }
   })
+}
+
+/** In place of the spans of split shapes, there is one for each process and wanted part. */
+function regrouped(
+  spans: readonly Located[],
+  query: SegmentQuery,
+  recordsOf: (span: Located) => RecordColumns,
+): SpanRecords[] {
+  const found: SpanRecords[] = []
+  const split = new Map<Member, SplitRecords>()
+  for (const span of spans) {
+    const { member, shape, range } = span
+    if (!isSplit(shape)) found.push({ member, shape, range, ...recordsOf(span) })
+    else {
+      const own = split.get(member) ?? new SplitRecords()
+      split.set(member, own)
+      own.add(shape, recordsOf(span))
+    }
+  }
+  for (const [member, own] of split) {
+    for (const [shape, records] of own.byPart((part) => query.wanted.has(part)))
+      found.push({ member, shape, range: [least(records.steps), greatest(records.steps)], ...records })
+  }
+  return found
 }
 
 /** Reads each chunk once, although shapes that share a metric list it again. */
@@ -103,10 +129,15 @@ function readChunks(derived: Derived, segment: SegmentFile, chunks: readonly Chu
   return chunks.map(([offset]) => values.get(offset)!)
 }
 
-function wantedColumns(isWanted: readonly boolean[], firstEntry: number): number[] {
+function wantedColumns(shape: CallShape, query: SegmentQuery, firstEntry: number): number[] {
   const entries: number[] = []
-  for (let at = isWanted.indexOf(true); at >= 0; at = isWanted.indexOf(true, at + 1)) {
-    entries.push(firstEntry + at)
+  let offset = 0
+  for (const part of isSplit(shape) ? shape.parts : [shape]) {
+    const isWanted = query.wanted.get(part) ?? []
+    for (let at = isWanted.indexOf(true); at >= 0; at = isWanted.indexOf(true, at + 1)) {
+      entries.push(firstEntry + (isSplit(shape) ? valueAt(shape.columns, offset + at) : at))
+    }
+    offset += part.metrics.length
   }
   return entries
 }
@@ -126,7 +157,7 @@ function locate({ spans }: SegmentIndex, members: Members): Located[] | null {
 }
 
 /** The first row of each shape, and its first entry in the column table. */
-function firstsOf(spans: readonly Located[]): Map<Shape, { row: number; entry: number }> {
+function firstsOf(spans: readonly Located[]): Map<CallShape, { row: number; entry: number }> {
   const firsts: ReturnType<typeof firstsOf> = new Map()
   let entry = 0
   for (const { shape, row } of spans) {

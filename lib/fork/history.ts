@@ -11,8 +11,8 @@ import { decoded } from '../query/reading.ts'
 import { steppedOf } from '../query/rewind/scan.ts'
 import { Kind, type Asset } from '../record/index.ts'
 import type { State } from '../state/index.ts'
-import { shapeOf } from '../state/rows/merge.ts'
-import type { Family, Member, Metric, Shape } from '../state/model.ts'
+import { shapeOf } from '../state/shaped-groups.ts'
+import { isSplit, type CallShape, type Family, type Member, type Metric } from '../state/model.ts'
 import { passOf } from '../state/rewinds/passes.ts'
 import { jsonOf } from '../state/payload.ts'
 import type { Batch, JoinedBody } from '../state/types.ts'
@@ -135,7 +135,7 @@ class Copier {
     this.#copies.payload(member, kind, time, body)
   }
 
-  #copyValues(member: Member, shape: Shape, group: Group, i: number): void {
+  #copyValues(member: Member, shape: CallShape, group: Group, i: number): void {
     const [seq, step, time] = [group.seqs[i]!, group.steps[i]!, group.times[i]!]
     const pass = passOf(member, seq)
     const parts = this.#kept.partsOf(shape)
@@ -145,10 +145,8 @@ class Copier {
     if (taken.length === 0) return
     if (!shape.isAutomatic && pass > 0) this.#beyond.delete(member)
     const metrics = taken.length === parts.length ? shape.metrics : metricsOf(taken)
-    const row = Float64Array.from(
-      metrics,
-      (metric) => group.values[i + group.count * shape.column.get(metric)!]!,
-    )
+    const columns = isSplit(shape) ? new Map(shape.metrics.map((one, at) => [one, at])) : shape.column
+    const row = Float64Array.from(metrics, (metric) => group.values[i + group.count * columns.get(metric)!]!)
     this.#markPass(member, seq, time)
     const layout = this.#copies.layout(member, metrics, time)
     this.#copies.values(member, layout, step, group.weights?.[i] ?? NaN, time, row)

@@ -7,7 +7,7 @@ import { portions, type History } from '../query/history.ts'
 import { EXPORT_BYTES_MAX } from '../query/limits.ts'
 import { collect } from '../query/reading.ts'
 import { isAccepted } from '../state/membership/members.ts'
-import type { Family, Member, Metric, Shape } from '../state/model.ts'
+import { familiesIn, type CallShape, type Family, type Member, type Metric } from '../state/model.ts'
 import { passOf } from '../state/rewinds/passes.ts'
 import { StepSet } from '../state/steps.ts'
 import type { Point } from './point.ts'
@@ -31,7 +31,7 @@ export class KeptPoints {
   readonly #history: History
   readonly #point: Point
   readonly #parts = new Map<Family, Part[]>()
-  readonly #byShape = new Map<Shape, Part[]>()
+  readonly #byShape = new Map<CallShape, Part[]>()
   /** For each launch, the earliest time of a value that is cut off, and whether any is kept. */
   readonly #launches = new Map<Member['launch'], { cutAt: number; hasKept: boolean }>()
 
@@ -100,8 +100,8 @@ export class KeptPoints {
     }
   }
 
-  partsOf(shape: Shape): Part[] {
-    const parts = this.#byShape.get(shape) ?? shape.families.flatMap((family) => this.#parts.get(family)!)
+  partsOf(shape: CallShape): Part[] {
+    const parts = this.#byShape.get(shape) ?? familiesIn(shape).flatMap((family) => this.#parts.get(family)!)
     this.#byShape.set(shape, parts)
     return parts
   }

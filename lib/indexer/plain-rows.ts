@@ -16,7 +16,8 @@ import { isAccepted } from '../state/membership/members.ts'
 import type { Family, Launch, Member, Metric, Shape } from '../state/model.ts'
 import { isTransient } from '../state/membership/elastic.ts'
 import { ranksLogging } from '../state/rows/expected.ts'
-import { shapeOf, type Merge } from '../state/rows/merge.ts'
+import type { Merge } from '../state/rows/merge.ts'
+import { shapedGroups } from '../state/shaped-groups.ts'
 import { valueOf } from '../state/rows/mesh.ts'
 import { reduce, type View } from '../state/rows/reduce.ts'
 import type { Group } from '../state/rows/row-stream.ts'
@@ -76,9 +77,7 @@ export class PlainRows {
     const member = entry.type === 'batch' ? this.#state.roster.get(entry.instance) : undefined
     if (batch === null || !member?.rank) return
     const isLarge = member.rank.role.ranks.size >= this.#ranksMin
-    for (const group of batch.groups) {
-      const shape = shapeOf(member, batch, group)
-      if (shape === null) continue
+    for (const [shape, group] of shapedGroups(member, batch, batch.groups)) {
       const isCounted = isLarge && this.#room.steps >= group.count
       let top = -1
       for (let i = 0; i < group.count; i++) {

@@ -10,8 +10,8 @@ import {
   type StepRange,
 } from '../derived/segment-schema.ts'
 import { concat } from '../query/charts/core-buckets.ts'
-import { shapeOf } from '../state/rows/merge.ts'
-import type { Member, Shape } from '../state/model.ts'
+import { shapeOf } from '../state/shaped-groups.ts'
+import type { CallShape, Member } from '../state/model.ts'
 import type { Batch } from '../state/types.ts'
 import type { Group } from '../wire/index.ts'
 
@@ -24,13 +24,13 @@ const SHORT_COLUMN = 64
 /** The records of one process in one shape, column by column in one array. */
 class SpanBuffer {
   readonly member: Member
-  readonly shape: Shape
+  readonly shape: CallShape
   readonly layout: number
   rows = 0
   #room = 0
   #cells = new Float64Array(0)
 
-  constructor(member: Member, shape: Shape, layout: number) {
+  constructor(member: Member, shape: CallShape, layout: number) {
     this.member = member
     this.shape = shape
     this.layout = layout
@@ -88,7 +88,7 @@ export class SegmentBuffer {
   cells = 0
   rows = 0
   spans = 0
-  readonly #shapes = new Map<Shape, Map<Member, SpanBuffer>>()
+  readonly #shapes = new Map<CallShape, Map<Member, SpanBuffer>>()
 
   /** Takes the records from `firstSeq` on. */
   add(member: Member, batch: Batch, firstSeq: number): void {
@@ -185,7 +185,7 @@ function partsByName(byShape: readonly (readonly SpanBuffer[])[]): Map<string, P
   for (const spans of byShape) {
     const { shape } = spans[0]!
     const rows = spans.reduce((sum, span) => sum + span.rows, 0)
-    for (const [{ name }, column] of shape.column) {
+    for (const [name, column] of new Map(shape.metrics.map((metric, at) => [metric.name, at]))) {
       const part = { spans, firstRow, rows, column, entry: firstEntry + column }
       if (parts.get(name)?.push(part) === undefined) parts.set(name, [part])
     }

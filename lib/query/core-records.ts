@@ -7,11 +7,12 @@
  * a single step is larger: then it keeps the lowest steps and `upTo` tells where the next reading has to go
  * on.
  */
-import type { RecordColumns, SpanRecords } from '../derived/segment-reader.ts'
+import type { SpanRecords } from '../derived/segment-reader.ts'
 import type { StepRange } from '../derived/segment-schema.ts'
-import { shapeOf } from '../state/rows/merge.ts'
+import { shapedGroups } from '../state/shaped-groups.ts'
 import type { Members } from '../state/membership/members.ts'
 import type { Family, Member, Metric, Packed, Shape } from '../state/model.ts'
+import type { RecordColumns } from '../state/split-records.ts'
 import type { BatchOutline } from '../wire/index.ts'
 
 /** Step, seq, time, weight, and two places in the order. */
@@ -102,9 +103,8 @@ export class Collector {
 
   /** Records with a seq ≥ `first`. */
   take(member: Member, batch: BatchOutline, first: number): void {
-    for (const group of batch.groups) {
-      const shape = shapeOf(member, batch, group)
-      if (shape === null || group.count === 0 || !this.wanted.has(shape)) continue
+    for (const [shape, group] of shapedGroups(member, batch, batch.groups)) {
+      if (!this.wanted.has(shape)) continue
       if (group.count === 1 && !this.wants(group.steps[0]!)) continue
       const records = this.recordsOf(member, shape, group.count)
       const isWhole = this.wantsAll(0, Number.MAX_VALUE) && group.seqs[0]! >= first
@@ -114,9 +114,8 @@ export class Collector {
 
   /** The same for the records of unmatched calls. */
   takeUnmatched(member: Member, batch: BatchOutline, first: number): void {
-    for (const group of batch.unmatched) {
-      const shape = shapeOf(member, batch, group)
-      if (shape === null || !this.wanted.has(shape)) continue
+    for (const [shape, group] of shapedGroups(member, batch, batch.unmatched)) {
+      if (!this.wanted.has(shape)) continue
       this.add(this.recordsOf(member, shape, group.count, true), group, first)
     }
   }

@@ -3,8 +3,9 @@
  *
  * With it, a read of a few steps skips the rest of that part, which is all of a run without derived files.
  */
-import { shapeOf } from '../state/rows/merge.ts'
-import type { Member, Shape } from '../state/model.ts'
+import { greatest, least } from '../base/extremes.ts'
+import { shapeOf } from '../state/shaped-groups.ts'
+import { partsOf, type Member, type Shape } from '../state/model.ts'
 import type { BatchOutline } from '../wire/index.ts'
 import type { Collector } from './core-records.ts'
 import { TAIL_BLOCK_ENTRIES, TAIL_SINGLE_BATCHES } from './limits.ts'
@@ -13,7 +14,7 @@ interface Block {
   first: number
   last: number
   /** The lowest and highest step of each shape. Null stands for records whose shape is not known yet. */
-  steps: [shape: Shape | null, first: number, last: number][]
+  steps: Map<Shape | null, [first: number, last: number]>
 }
 
 export class TailIndex {
@@ -29,13 +30,11 @@ export class TailIndex {
 
   /** Batches must come in ledger order. */
   add({ pos }: { pos: number }, member: Member, batch: BatchOutline): void {
-    const single: Block = { first: pos, last: pos, steps: [] }
+    const single: Block = { first: pos, last: pos, steps: new Map() }
     for (const group of batch.groups) {
-      const range = rangeOf(single, shapeOf(member, batch, group))
-      for (let i = 0; i < group.count; i++) {
-        range[1] = Math.min(range[1], group.steps[i]!)
-        range[2] = Math.max(range[2], group.steps[i]!)
-      }
+      const shape = shapeOf(member, batch, group)
+      const [low, high] = [least(group.steps), greatest(group.steps)]
+      for (const part of shape === null ? [null] : partsOf(shape)) widen(single, part, low, high)
     }
     this.#singles.push(single)
     const oldest = this.#singles.length > TAIL_SINGLE_BATCHES ? this.#singles.shift() : undefined
@@ -45,14 +44,10 @@ export class TailIndex {
   #merge({ first: pos, steps }: Block): void {
     let block = this.#blocks.at(-1)
     if (block === undefined || pos >= block.first + TAIL_BLOCK_ENTRIES) {
-      this.#blocks.push((block = { first: pos, last: pos, steps: [] }))
+      this.#blocks.push((block = { first: pos, last: pos, steps: new Map() }))
     }
     block.last = pos
-    for (const [shape, low, high] of steps) {
-      const range = rangeOf(block, shape)
-      range[1] = Math.min(range[1], low)
-      range[2] = Math.max(range[2], high)
-    }
+    for (const [shape, [low, high]] of steps) widen(block, shape, low, high)
   }
 
   /** Forgets the entries that segments have come to cover. */
@@ -67,10 +62,7 @@ export class TailIndex {
   *places(from: number, collector: Collector): Generator<[first: number, last: number]> {
     const isWanted = ({ last, steps }: Block): boolean =>
       last >= from &&
-      steps.some(
-        ([shape, low, high]) =>
-          (shape === null || collector.wantsShape(shape)) && collector.overlaps([low, high]),
-      )
+      steps.entries().some(([shape, range]) => (!shape || collector.wantsShape(shape)) && collector.overlaps(range))
     // While the caller pauses, `add` may move batches into the last block.
     const [singles, end] = [[...this.#singles], this.#blocks.at(-1)?.last ?? 0]
     for (const block of this.#blocks) {
@@ -84,8 +76,9 @@ export class TailIndex {
   }
 }
 
-function rangeOf({ steps }: Block, shape: Shape | null): Block['steps'][number] {
-  let range = steps.find(([one]) => one === shape)
-  if (range === undefined) steps.push((range = [shape, Infinity, -Infinity]))
-  return range
+function widen({ steps }: Block, shape: Shape | null, low: number, high: number): void {
+  const range = steps.get(shape)
+  if (range === undefined) return void steps.set(shape, [low, high])
+  range[0] = Math.min(range[0], low)
+  range[1] = Math.max(range[1], high)
 }

@@ -6,7 +6,7 @@ import type { State } from '../state/index.ts'
 import { append, partOf, resultOf, type Part } from '../state/rows/combine.ts'
 import { precedes } from '../state/membership/launches.ts'
 import { isAccepted } from '../state/membership/members.ts'
-import { shapeOf } from '../state/rows/merge.ts'
+import { shapedGroups } from '../state/shaped-groups.ts'
 import { modeAt } from '../state/rows/merge-rules.ts'
 import { valueOf } from '../state/rows/mesh.ts'
 import type { Metric, Rank, Shape } from '../state/model.ts'
@@ -124,13 +124,13 @@ function* collectedAt(ledger: Ledger, state: State, step: number, span: Span): G
 }
 
 function recordsAt(ledger: Ledger, state: State, step: number): Shaped[] {
-  // By instance and seq, because a batch that was sent again can overlap an earlier one.
+  // A batch that was sent again can overlap an earlier one.
   const records = new Map<string, Shaped>()
+  const add = (one: Shaped): unknown =>
+    records.set(`${one.member.instance} ${one.seq} ${one.shape.metrics[0]?.id}`, one)
   for (const { first, last } of state.savedSteps.spansOf(step)) {
     if (last - first > STEP_SPAN_ENTRIES_MAX) {
-      for (const one of collectedAt(ledger, state, step, { first, last })) {
-        records.set(`${one.member.instance} ${one.seq}`, one)
-      }
+      for (const one of collectedAt(ledger, state, step, { first, last })) add(one)
       continue
     }
     for (const entry of ledger.entries(first)) {
@@ -140,14 +140,11 @@ function recordsAt(ledger: Ledger, state: State, step: number): Shaped[] {
       if (member === undefined || member.launch === null || !isAccepted(member)) continue
       const hasStep = outlined(entry.data)?.groups.some(({ steps }) => steps.includes(step)) ?? false
       const batch = hasStep ? decoded(entry.data) : null
-      for (const group of batch?.groups ?? []) {
-        const shape = shapeOf(member, batch!, group)
-        if (shape === null) continue
+      for (const [shape, group] of batch === null ? [] : shapedGroups(member, batch, batch.groups)) {
         const { count, steps, seqs, times, weights } = group
         for (let i = steps.indexOf(step); i >= 0 && i < count; i = steps.indexOf(step, i + 1)) {
           const values = Float64Array.from(shape.metrics, (_, column) => group.values[i + count * column]!)
-          records.set(`${member.instance} ${seqs[i]}`,
-            { member, shape, seq: seqs[i]!, time: times[i]!, weight: weights?.[i] ?? NaN, values })
+          add({ member, shape, seq: seqs[i]!, time: times[i]!, weight: weights?.[i] ?? NaN, values })
         }
       }
     }

@@ -27,7 +27,7 @@ import { EventLog } from './metadata/event-log.ts'
 import { Findings } from './metadata/findings.ts'
 import { Health, type HealthFacts } from './membership/health.ts'
 import { isAccepted, isInherited, Members, renewCurrent, revive } from './membership/members.ts'
-import { Merge, shapedGroups } from './rows/merge.ts'
+import { Merge, groupsToMerge } from './rows/merge.ts'
 import { familiesOf } from './metric-ranges.ts'
 import { Metrics } from './metrics.ts'
 import { isOver, type Family, type Member } from './model.ts'
@@ -517,7 +517,7 @@ export class State {
   }
 
   private derived(writer: Member, { pos, at }: Entry, batch: Batch, from: number): void {
-    const groups = shapedGroups(writer, batch, from)
+    const groups = groupsToMerge(writer, batch, from)
     noteStored(this.roster, writer, pos, batch)
     this.timeline.take(writer, batch, groups, from, this.surroundings())
     this.merge.take(writer, batch, groups, from, at)
@@ -526,7 +526,7 @@ export class State {
 
   /** Of an accepted member. */
   private take(member: Member, batch: Batch, from: number, at: number): void {
-    const groups = shapedGroups(member, batch, from)
+    const groups = groupsToMerge(member, batch, from)
     this.timeline.take(member, batch, groups, from, this.surroundings())
     this.merge.take(member, batch, groups, from, at)
     if (this.rates.all.size > 0) this.rates.logged(groups)

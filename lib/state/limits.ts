@@ -97,3 +97,8 @@ export const REPEAT_ROWS_PER_CHANGE = 8
 export const RATE_CHANGES_MAX = 1000
 /** Numbers that are kept of replaced values, until the first row of their metrics closes. */
 export const EARLY_VALUES_MAX = 2 ** 18
+/**
+ * Sets of names that a metric occurs in before further ones are split (model.ts). Closing a row looks into
+ * each. Scripts with fixed calls have a few, and those that log only the classes of a batch have thousands.
+ */
+export const FAMILY_SHAPES_MAX = 16

@@ -4,9 +4,12 @@
  * In: the layouts of instances and the views they declare, in ledger order. Out: the same objects on every
  * replay.
  * Invariants: a metric is in exactly one family; the metrics of a family occur in the same shapes; families
- * only split.
+ * only split, and have at most twice FAMILY_SHAPES_MAX shapes and one more.
  */
-import { SNAPSHOT_METRICS_MAX, SNAPSHOT_METRICS_MIN, SNAPSHOT_VALUES_MAX } from './limits.ts'
+import { present } from '../base/assert.ts'
+import {
+  FAMILY_SHAPES_MAX, SNAPSHOT_METRICS_MAX, SNAPSHOT_METRICS_MIN, SNAPSHOT_VALUES_MAX,
+} from './limits.ts'
 import {
   BESTS, DEFAULT_ROLE, REDUCES, SUMMARY_KINDS, type Best, type Reduce, type SummaryKind,
 } from '../record/index.ts'
@@ -23,7 +26,7 @@ import {
 } from './rows/default-reductions.ts'
 import { MergeRules } from './rows/merge-rules.ts'
 import { keepsValues, OverDimensions, reductionOf } from './rows/mesh.ts'
-import type { Family, Member, Metric, Shape } from './model.ts'
+import type { CallShape, Family, Member, Metric, Shape, SplitShape } from './model.ts'
 import type { View } from './rows/reduce.ts'
 import { roleOf } from './membership/roles.ts'
 import { StepSet } from './steps.ts'
@@ -34,7 +37,7 @@ const STEP_AXIS = '_step'
 /** The metrics of one role, and what its ranks declared about them. */
 interface Scope {
   byName: Map<string, Metric>
-  byNames: Map<string, Shape>
+  byNames: Map<string, CallShape>
   reduces: Declared<Reduce>
   /** By metric name. */
   defaults: Map<string, DefaultReductions>
@@ -70,7 +73,7 @@ export class Metrics {
   }
 
   /** The shape of these names in this order; equal lists of instances of one role share it. */
-  shape(names: readonly string[], worldSize = 1, role = DEFAULT_ROLE): Shape {
+  shape(names: readonly string[], worldSize = 1, role = DEFAULT_ROLE): CallShape {
     const { byName, byNames } = this.scope(role)
     const key = JSON.stringify(names)
     const known = byNames.get(key)
@@ -80,21 +83,43 @@ export class Metrics {
       Math.min(SNAPSHOT_METRICS_MAX, Math.max(SNAPSHOT_METRICS_MIN, SNAPSHOT_VALUES_MAX / worldSize))
     const metrics = names.map((name) => byName.get(name) ?? this.add(name, fresh, fitting))
     if (fresh.metrics.length > 0) this.families.add(fresh)
+    const touched = Map.groupBy(new Set(metrics), ({ family }) => family)
+    const families = Array.from(touched, ([family, part]) => this.split(family, part))
+    const isCrowded = families.some(({ shapes }) => shapes.length >= FAMILY_SHAPES_MAX)
+    const shape = isCrowded ? this.splitShape(metrics, families) : this.addShape(metrics, families, false)
+    byNames.set(key, shape)
+    return shape
+  }
+
+  private addShape(metrics: Metric[], families: readonly Family[], isPart: boolean): Shape {
     const shape: Shape = {
       metrics, column: new Map(metrics.map((metric, column) => [metric, column])), families: [],
       sealedTop: -1, ranks: [], tracks: [], ordered: null, blocks: new BlockTable(), launches: new Map(),
-      isAutomatic: isAutomatic({ metrics }), records: 0,
+      isAutomatic: isAutomatic({ metrics }), isPart, records: 0,
     }
-    const touched = new Map<Family, Metric[]>()
-    for (const metric of shape.column.keys()) {
-      const part = touched.get(metric.family)
-      if (part === undefined) touched.set(metric.family, [metric])
-      else part.push(metric)
-    }
-    for (const [family, part] of touched) join(this.split(family, part), shape)
-    byNames.set(key, shape)
+    for (const family of families) join(family, shape)
     this.shapes.push(shape)
     return shape
+  }
+
+  private splitShape(metrics: Metric[], families: readonly Family[]): SplitShape {
+    const parts: Shape[] = []
+    for (const family of families) {
+      // A family that keeps losing metrics would need a new part each time.
+      if (family.shapes.length >= 2 * FAMILY_SHAPES_MAX && partOf(family) === undefined) {
+        for (const metric of family.metrics.slice(1)) parts.push(this.part(this.cutOff(family, [metric])))
+        family.metrics = family.metrics.slice(0, 1)
+      }
+      parts.push(this.part(family))
+    }
+    const places = new Map(metrics.map((metric, column) => [metric, column]))
+    const columns = parts.flatMap((part) =>
+      part.metrics.map((metric) => present(places.get(metric), 'a part has metrics of its shape')))
+    return { metrics, isAutomatic: isAutomatic({ metrics }), parts: [...parts], columns }
+  }
+
+  private part(family: Family): Shape {
+    return partOf(family) ?? this.addShape([...family.metrics], [family], true)
   }
 
   /** Applies `shownMax` to the known metrics too. False: one to be shown has not kept its newest row. */
@@ -112,10 +137,16 @@ export class Metrics {
   /** The family of exactly these metrics of one family: itself, or a part cut off. */
   split(family: Family, part: readonly Metric[]): Family {
     if (part.length === family.metrics.length) return family
-    const cut = newFamily(family.role)
     const members = new Set(part)
-    cut.metrics = family.metrics.filter((metric) => members.has(metric))
+    const cut = this.cutOff(family, family.metrics.filter((metric) => members.has(metric)))
     family.metrics = family.metrics.filter((metric) => !members.has(metric))
+    return cut
+  }
+
+  /** A copy of the family for these metrics. The caller removes them from it. */
+  private cutOff(family: Family, metrics: Metric[]): Family {
+    const cut = newFamily(family.role)
+    cut.metrics = metrics
     for (const metric of cut.metrics) metric.family = cut
     cut.sealed = family.sealed.copy()
     for (const shape of family.shapes) {
@@ -259,6 +290,11 @@ function newFamily(role: string): Family {
     role, metrics: [], shapes: [], sealed: new StepSet(), amended: new StepSet(), firstAt: Infinity,
     cuts: null, restored: null,
   }
+}
+
+/** The part that has exactly the family's metrics. Each of its shapes has at least those. */
+function partOf({ shapes, metrics }: Family): Shape | undefined {
+  return shapes.findLast((shape) => shape.isPart && shape.metrics.length === metrics.length)
 }
 
 function join(family: Family, shape: Shape): void {

@@ -7,6 +7,8 @@
  * its metrics.
  * A **family** is a largest set of metrics that occur in exactly the same shapes. Its metrics are logged by
  * the same ranks at the same steps, so they seal together: all decisions are made per family.
+ * Deciding visits the family's shapes, so their number is bounded: further sets of names are **split** into
+ * one shape per family, and their records are regrouped when they are read (shaped-groups.ts).
  */
 import { present } from '../base/assert.ts'
 import { greatest, least } from '../base/extremes.ts'
@@ -89,6 +91,8 @@ export interface Shape {
   sealedTop: number
   /** It has only metrics that rankzero logs itself. */
   isAutomatic: boolean
+  /** It holds parts of the calls of split shapes, and no whole calls. */
+  isPart: boolean
   /** The ranks that ever logged this shape, by slot. */
   ranks: Rank[]
   /** By slot: where the present life of the rank stands; null when it has not logged this shape. */
@@ -102,6 +106,24 @@ export interface Shape {
   /** The same for unmatched calls, which are not among `records`. Absent if there are none. */
   unmatchedRecords?: number
 }
+
+/** A set of names that has no blocks or tracks of its own. Its parts have them. */
+export interface SplitShape {
+  metrics: Metric[]
+  isAutomatic: boolean
+  parts: Shape[]
+  /** For each metric of each part in turn, its place in `metrics`. */
+  columns: number[]
+}
+
+/** The names of a `log()` call. */
+export type CallShape = Shape | SplitShape
+
+export const isSplit = (shape: CallShape): shape is SplitShape => 'parts' in shape
+export const partsOf = (shape: CallShape): readonly Shape[] => (isSplit(shape) ? shape.parts : [shape])
+export const familiesIn = (shape: CallShape): Family[] => partsOf(shape).flatMap(({ families }) => families)
+export const hasMetric = (shape: CallShape, metric: Metric): boolean =>
+  partsOf(shape).some(({ column }) => column.has(metric))
 
 /** One instance logging one shape. */
 export interface Track {
@@ -188,7 +210,7 @@ export interface Rank {
 }
 
 export interface Layout {
-  shape: Shape
+  shape: CallShape
   /** Seq of the first definition seen; batches that end before it cannot be named. */
   from: number
 }
@@ -229,6 +251,10 @@ export interface Details {
   tracks: Map<Shape, Track>
   /** What it has logged since its last turn. */
   stretches: Map<Shape, Stretch>
+  /** By layout: the last step of each split shape since then. Absent if there is none. */
+  splitSteps?: Map<number, number>
+  /** The steps of a part have gone back within a pass. */
+  hasUnorderedParts?: true
   highest: number
   /** … without the automatic metrics. */
   highestOwn: number

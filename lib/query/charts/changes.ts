@@ -10,7 +10,7 @@ import type { Ledger } from '../../ledger/index.ts'
 import { ranksLogging } from '../../state/rows/expected.ts'
 import { PASSES_MAX } from '../../state/limits.ts'
 import { isAccepted } from '../../state/membership/members.ts'
-import { shapeOf } from '../../state/rows/merge.ts'
+import { shapedGroups } from '../../state/shaped-groups.ts'
 import { rangesOf as idRangesOf } from '../../state/metric-ranges.ts'
 import { placeOf } from '../../state/rows/mesh.ts'
 import type { Family, Launch, Member, Metric, Shape, Stretch } from '../../state/model.ts'
@@ -27,6 +27,8 @@ export interface Marks {
   members: Record<number, MemberMark>
   /** By shape: triples of member index, number of records, and last step of the current pass or -1. */
   shapes: number[][]
+  /** Absent if split shapes were numbered too, so that `shapes` fits only a run without any. */
+  countsParts?: true
   families: FamilyMark[]
   /** The view of each metric whose view is not the mean, as JSON, by metric ID. */
   views: Record<number, string>
@@ -73,6 +75,7 @@ export function marksOf(history: History): Marks {
     pos,
     members: Object.fromEntries(active.map((member) => [member.index, memberMark(member)])),
     shapes: [...shapes.values()],
+    countsParts: true,
     families: [...metrics.families].map((family) => familyMark(family)),
     views: Object.fromEntries(views.filter((entry): entry is [number, string] => entry[1] !== undefined)),
   }
@@ -85,6 +88,7 @@ export function marksOf(history: History): Marks {
 export function changesSince(ledger: Ledger, marks: Marks | null, history: History): Changes {
   if (marks === null || marks.pos > history.pos) return () => [ALL_STEPS]
   if (marks.pos === history.pos) return () => []
+  if (!marks.countsParts && history.metrics.shapes.some(({ isPart }) => isPart)) return () => [ALL_STEPS]
   const comparison = new Comparison(ledger, marks, history)
   return (family) => comparison.of(family)
 }
@@ -188,10 +192,10 @@ class Comparison {
   /** Whether the process has new records whose steps its stretches do not show. */
   #isUnordered(member: Member): boolean {
     if (member.rank === null) return true
-    if (member.launch?.kind === 'legacy' || member.turns.length >= PASSES_MAX) {
+    const details = member.unpack()
+    if (member.launch?.kind === 'legacy' || member.turns.length >= PASSES_MAX || details.hasUnorderedParts) {
       return this.#hasLogged(member)
     }
-    const details = member.unpack()
     // The state takes a record that fills a gap for a duplicate, but queries return it.
     const hasGaps = details.first > 1 || details.skips > 0 || details.holes.length > 0
     return hasGaps && details.duplicates !== (this.#marks.members[member.index]?.[4] ?? 0)
@@ -214,9 +218,8 @@ class Comparison {
       if (entry.type === 'note') continue
       const member = members.get(entry.instance)
       const batch = member !== undefined && this.#isUnordered(member) ? outlined(entry.data) : null
-      for (const group of batch?.groups ?? []) {
-        const shape = shapeOf(member!, batch!, group)
-        if (shape === null) continue
+      if (member === undefined || batch === null) continue
+      for (const [shape, group] of shapedGroups(member, batch, batch.groups)) {
         const ranges = found.get(shape) ?? []
         found.set(shape, ranges)
         for (const step of group.steps) ranges.push([step, step])

@@ -2,7 +2,7 @@
  * Finds how long a process kept the weights of a state that it had saved or loaded: until it first trained
  * (docs/contributing/merging.md#evaluations). Pure.
  */
-import type { Member, Metric, Shape } from '../../state/model.ts'
+import type { CallShape, Member, Metric } from '../../state/model.ts'
 import type { Retrained } from '../../state/rewinds/retraining.ts'
 import type { Logged } from './scan.ts'
 
@@ -48,7 +48,7 @@ export class Interval {
   next: Place = { seq: Infinity, time: Infinity }
   update: Place | undefined
   readonly #calls = new Map<Metric, Calls>()
-  readonly #repeated = new Set<Shape>()
+  readonly #repeated = new Set<CallShape>()
   #lastSeq: number
 
   constructor(facts: IntervalFacts) {

@@ -1,6 +1,6 @@
 /** Finds the metrics of one training step, in the calls that a cut would discard. Pure. */
 import { greatest } from '../../base/extremes.ts'
-import type { Metric, Shape } from '../../state/model.ts'
+import type { CallShape, Metric } from '../../state/model.ts'
 import type { Logged } from './scan.ts'
 
 interface Span {
@@ -14,7 +14,7 @@ interface Span {
 
 /** The calls of one process, from some moment until it goes back. */
 export class Tail {
-  readonly #spans = new Map<Shape, Span>()
+  readonly #spans = new Map<CallShape, Span>()
   readonly #firstSteps = new Map<Metric, number>()
   /** The metric that was first to get a second step, and the place of that call. */
   #recurring: { metric: Metric; at: number } | null = null
@@ -31,7 +31,7 @@ export class Tail {
     return this.#recurring !== null
   }
 
-  get shapes(): Shape[] {
+  get shapes(): CallShape[] {
     return [...this.#spans.keys()]
   }
 

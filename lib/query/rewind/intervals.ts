@@ -2,7 +2,7 @@
 import { greatest } from '../../base/extremes.ts'
 import { stateId, type RunState } from '../../record/run-state.ts'
 import { precedes } from '../../state/membership/launches.ts'
-import { launchOf, type Launch, type Member } from '../../state/model.ts'
+import { hasMetric, launchOf, type Launch, type Member } from '../../state/model.ts'
 import { comesAfter, inForce } from '../../state/rewinds/cuts.ts'
 import { passOf } from '../../state/rewinds/passes.ts'
 import type { Retrained } from '../../state/rewinds/retraining.ts'
@@ -117,7 +117,7 @@ function settledAt(
   const { member, nextStep } = mark
   const limits = savers.has(member) ? savedSteps : completeSteps
   return (metric) =>
-    previous?.shape.column.has(metric) === true ||
+    (previous !== undefined && hasMetric(previous.shape, metric)) ||
     stretchesOf(metric.family, (launch) => launch === member.launch).some((one) => {
       if (one.member !== member) return false
       const limit = Math.min(limits.get(one) ?? Infinity, limitThen(metric.family, member, one.pass))

@@ -10,7 +10,7 @@ import type { State } from '../../state/index.ts'
 import { precedes } from '../../state/membership/launches.ts'
 import { isAccepted } from '../../state/membership/members.ts'
 import { rangesOf } from '../../state/metric-ranges.ts'
-import { launchOf, rankOf } from '../../state/model.ts'
+import { hasMetric, launchOf, rankOf } from '../../state/model.ts'
 import type { Family, Launch, Member, Metric, Stretch } from '../../state/model.ts'
 import { isAutomatic, isAutomaticMetric } from '../../state/rewinds/axes.ts'
 import { seqOf, type Candidate } from '../../state/rewinds/candidates.ts'
@@ -238,7 +238,7 @@ function* afterRepeat(scope: Scope, repeat: RepeatedSteps): Generator<void, Metr
     : scope.state.savedSteps.spansOf(first).find(({ last }) => last >= start)
   yield* readEvents(scope, Math.max(start, span?.first ?? start), new Set([member]), (_, event) => {
     if (event.is !== 'values' || passOf(member, event.seq) < old.pass) return false
-    progress.hasBegun ||= event.shape.column.has(metric) && event.step >= first
+    progress.hasBegun ||= hasMetric(event.shape, metric) && event.step >= first
     if (progress.hasBegun) tail.add(event)
     return progress.hasBegun
   })

@@ -6,9 +6,9 @@ import { countsOf, isOfStep, Kind, type Asset } from '../../record/index.ts'
 import { parseState, type RunState } from '../../record/run-state.ts'
 import type { State } from '../../state/index.ts'
 import { isAccepted } from '../../state/membership/members.ts'
-import { shapeOf } from '../../state/rows/merge.ts'
+import { shapedGroups, shapeOf } from '../../state/shaped-groups.ts'
 import { launchOf, rankOf } from '../../state/model.ts'
-import type { Family, Member, Presence, Shape, Stretch } from '../../state/model.ts'
+import type { CallShape, Family, Member, Presence, Shape, Stretch } from '../../state/model.ts'
 import { passOf } from '../../state/rewinds/passes.ts'
 import { jsonOf } from '../../state/payload.ts'
 import { assetOf } from '../../state/metadata/run-metadata.ts'
@@ -49,9 +49,8 @@ export function* readRecords(
     scope.ledger.entries(from),
     (member) => scope.reaches(member, 0),
     (member, batch) => {
-      for (const group of batch.groups) {
-        const shape = shapeOf(member, batch, group)
-        if (shape === null || !shapes.has(shape)) continue
+      for (const [shape, group] of shapedGroups(member, batch, batch.groups)) {
+        if (!shapes.has(shape)) continue
         for (let i = 0; i < group.count; i++) {
           const [seq, time] = [valueAt(group.seqs, i), valueAt(group.times, i) + member.clock.offset]
           const pass = passOf(member, seq)
@@ -93,7 +92,7 @@ export interface Logged {
   seq: number
   time: number
   step: number
-  shape: Shape
+  shape: CallShape
 }
 
 export type Event =

@@ -105,14 +105,16 @@ function* readValues(
   { savers }: Checkpoint,
   from: number,
 ): Generator<void, Pick<AroundState, 'lastValue' | 'advance'>> {
-  const lastValues = new Map<Member, Moment & { shape: Shape }>()
+  const lastValues = new Map<Member, Moment & { families: Family[] }>()
   const beyond = new Map<Member, Map<Shape, Moment[]>>()
   const shapes = new Set([...shapesOf(scope.families)].filter(({ isAutomatic }) => !isAutomatic))
   yield* readRecords(narrowed(scope, savers), from, shapes, (shape, member, pass, seq, step, time) => {
     const mark = present(savers.get(member), 'only savers are read')
     const record = momentAt(member, seq, time)
     if (seq < (mark.seq ?? Infinity)) {
-      if (seq > (lastValues.get(member)?.seq ?? -1)) lastValues.set(member, { ...record, shape })
+      const last = lastValues.get(member)
+      if (seq > (last?.seq ?? -1)) lastValues.set(member, { ...record, families: shape.families })
+      else if (seq === last?.seq) last.families = last.families.concat(shape.families)
       return
     }
     const mayBeNew = step >= mark.nextStep || mark.nextStep === Infinity
@@ -124,7 +126,7 @@ function* readValues(
   })
   // A validation of the saved weights may be logged at the next step. Only training repeats a metric.
   const repeats = [...beyond].flatMap(([member, byShape]) => {
-    const logged = new Set<Family>(lastValues.get(member)?.shape.families)
+    const logged = new Set<Family>(lastValues.get(member)?.families)
     const records = [...byShape].flatMap(([shape, own]) => own.map((record) => ({ ...record, shape })))
     for (const record of records.sort(compare)) {
       if (record.shape.families.some((family) => logged.has(family))) return [record]

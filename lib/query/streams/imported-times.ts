@@ -4,7 +4,7 @@ import { present, valueAt } from '../../base/assert.ts'
 import { entryAt } from '../../derived/positions.ts'
 import type { Ledger } from '../../ledger/index.ts'
 import type { Members } from '../../state/membership/members.ts'
-import { shapeOf } from '../../state/rows/merge.ts'
+import { shapeOf } from '../../state/shaped-groups.ts'
 import { outlined } from '../reading.ts'
 
 /** By metric name and step. */

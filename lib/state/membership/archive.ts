@@ -16,6 +16,8 @@ import { ARCHIVE_SIZES } from '../limits.ts'
 import { isAccepted, type Members } from './members.ts'
 import {
   Member,
+  partsOf,
+  type CallShape,
   type Details,
   type Launch,
   type Packed,
@@ -113,9 +115,8 @@ export class Archive implements Packed {
     this.launches = [...new Set(members.flatMap(({ launch }) => launch ?? []))]
     this.owner = owner
     this.members = members
-    this.shapes = [
-      ...new Set(members.flatMap(({ layouts }) => [...layouts.values()].map(({ shape }) => shape))),
-    ]
+    const called = new Set(members.flatMap(({ layouts }) => [...layouts.values()].map(({ shape }) => shape)))
+    this.shapes = [...new Set(called.values().flatMap(partsOf))]
     this.presences = this.shapes.flatMap(({ launches }) =>
       this.launches.flatMap((one) => launches.get(one) ?? []),
     )
@@ -125,7 +126,7 @@ export class Archive implements Packed {
       presence.latest = null
       presence.archivedExtent = presence.extent
     }
-    shareFields(members, this.shapes)
+    shareFields(members, [...called])
     const details = members.map((member) => member.details!)
     const contents: Contents = {
       details,
@@ -185,7 +186,7 @@ export class Archive implements Packed {
 }
 
 /** Reading rows needs these of every process, so they stay in memory. Most ranks have equal ones. */
-function shareFields(members: readonly Member[], shapes: readonly Shape[]): void {
+function shareFields(members: readonly Member[], shapes: readonly CallShape[]): void {
   const ids = new Map(shapes.map((shape, id) => [shape, id]))
   const layouts = new Map<string, Member['layouts']>()
   const noTurns: Member['turns'] = []

@@ -16,8 +16,8 @@ import { DEFAULT_ROLE, jsonNumber, Kind } from '../../record/index.ts'
 import type { LoggedNonfinite } from '../../record/nonfinite.ts'
 import type { HealthStatus, OddValue } from '../../record/run-status.ts'
 import type { Members } from './members.ts'
-import { shapeOf } from '../rows/merge.ts'
-import { isOlder, type Member, type Metric, type Role } from '../model.ts'
+import { shapeOf } from '../shaped-groups.ts'
+import { isOlder, partsOf, type Member, type Metric, type Role } from '../model.ts'
 import { compareWithPeers, type FirstNonfinite } from './nonfinite.ts'
 import { Pace } from './pace.ts'
 import { rankText } from '../metadata/params.ts'
@@ -71,7 +71,7 @@ export class Health {
       }
       const shape = shapeOf(member, batch, group)
       if (shape === null) continue
-      if (count > 0 && seqs[0]! >= first) pace.logged(shape, count)
+      if (count > 0 && seqs[0]! >= first) for (const part of partsOf(shape)) pace.logged(part, count)
       this.scan(member, shape.metrics, group)
     }
     for (const group of batch.unmatched) {

@@ -2,7 +2,7 @@
 import { valueAt } from '../../base/assert.ts'
 import { KIND_VALUES_ELSEWHERE } from '../../record/index.ts'
 import type { Members } from './members.ts'
-import type { Member } from '../model.ts'
+import { partsOf, type Member, type Shape } from '../model.ts'
 import { sumOf } from '../payload.ts'
 import type { Batch, Notes } from '../types.ts'
 
@@ -31,7 +31,7 @@ function noteStep(member: Member, { groups }: Batch): void {
   if (groups.length === 0) return
   const details = member.edit()
   const endOf = ({ seqs, count }: Batch['groups'][number]): number => valueAt(seqs, count - 1)
-  const callsLog = (): boolean => [...member.layouts.values()].some(({ shape }) => !shape.isAutomatic)
+  const callsLog = (): boolean => member.layouts.values().some(({ shape }) => !shape.isAutomatic)
   for (const { layout, count, steps } of groups.toSorted((a, b) => endOf(a) - endOf(b))) {
     const [shape, step] = [member.layouts.get(layout)?.shape, valueAt(steps, count - 1)]
     const isLate = step < (details.lastStep ?? -1) && shape?.isAutomatic === true && callsLog()
@@ -46,15 +46,18 @@ export function noteStored({ resent }: Members, member: Member, pos: number, bat
   const { stored, records } = member.unpack()
   if (batch.firstSeq <= stored) resent.set(pos, stored + 1)
   member.edit().stored = Math.max(stored, batch.lastSeq)
-  for (const { layout, count } of batch.groups) {
+  const partsIn = (layout: number): readonly Shape[] => {
     const shape = layouts.get(layout)?.shape
-    if (shape === undefined) continue
-    records.set(shape, (records.get(shape) ?? 0) + count)
-    shape.records += count
+    return shape === undefined ? [] : partsOf(shape)
+  }
+  for (const { layout, count } of batch.groups) {
+    for (const shape of partsIn(layout)) {
+      records.set(shape, (records.get(shape) ?? 0) + count)
+      shape.records += count
+    }
   }
   for (const { layout, count } of batch.unmatched) {
-    const shape = layouts.get(layout)?.shape
-    if (shape !== undefined) shape.unmatchedRecords = (shape.unmatchedRecords ?? 0) + count
+    for (const shape of partsIn(layout)) shape.unmatchedRecords = (shape.unmatchedRecords ?? 0) + count
   }
 }
 

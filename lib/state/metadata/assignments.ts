@@ -3,7 +3,7 @@ import { greatest } from '../../base/extremes.ts'
 import type { ParamStatus } from '../../record/run-status.ts'
 import { wasLeftBehind } from '../membership/elastic.ts'
 import type { Metrics } from '../metrics.ts'
-import { isOlder, rankOf, type Member, type Rank, type Shape } from '../model.ts'
+import { hasMetric, isOlder, rankOf, type CallShape, type Member, type Rank } from '../model.ts'
 import { currentOf, voteOf } from './params.ts'
 import { reducedEntry } from './reduced-values.ts'
 
@@ -79,7 +79,7 @@ function countedOf(all: readonly Assignment[]): Assignment[] {
   // Rank 0 may have logged something of its own before all ranks assigned the result of a first evaluation.
   const isOvertaken = ({ member, count }: Assignment): boolean => {
     const [first] = shapesOf(member)
-    return count < most || loggedBefore.some(({ column }) => first?.metrics.some((one) => column.has(one)))
+    return count < most || loggedBefore.some((shape) => first?.metrics.some((one) => hasMetric(shape, one)))
   }
   return standing.filter((one) => !(isInitial(one) && isOvertaken(one)))
 }
@@ -87,7 +87,7 @@ function countedOf(all: readonly Assignment[]): Assignment[] {
 const isInitial = ({ member, layouts }: Assignment): boolean => shapesOf(member, layouts).next().done === true
 
 /** What the script has logged in a process's first layouts. */
-const shapesOf = ({ layouts }: Member, count = Infinity): IteratorObject<Shape> =>
+const shapesOf = ({ layouts }: Member, count = Infinity): IteratorObject<CallShape> =>
   layouts
     .values()
     .take(count)

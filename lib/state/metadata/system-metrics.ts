@@ -6,7 +6,7 @@
  * nothing waits for it; one node may have several lives, as its agent may be started again.
  */
 import type { NodeStatus } from '../../record/run-status.ts'
-import { shapeOf } from '../rows/merge.ts'
+import { shapedGroups } from '../shaped-groups.ts'
 import { Metrics } from '../metrics.ts'
 import type { Member, Metric, Rank } from '../model.ts'
 import type { Batch } from '../types.ts'
@@ -21,9 +21,7 @@ export class Systems {
   take(member: Member, batch: Batch): void {
     const [{ seat }, { node }] = [member, member.unpack().origin]
     if (seat === null) return
-    for (const group of batch.groups) {
-      const shape = shapeOf(member, batch, group)
-      if (shape === null || group.count === 0) continue
+    for (const [shape, group] of shapedGroups(member, batch, batch.groups)) {
       if (!seat.slots.has(shape)) {
         seat.slots.set(shape, shape.ranks.length)
         shape.ranks.push(seat)

@@ -10,7 +10,7 @@ import { firstOf, launchOf } from '../model.ts'
 import type { Call, Launch, Member, Shape, Stretch } from '../model.ts'
 import type { RetrainingBody } from '../types.ts'
 import { beganAt, newLoads, type DeferredLoads } from './deferred-loads.ts'
-import type { ShapedGroup } from './passes.ts'
+import type { ShapedGroup } from '../shaped-groups.ts'
 import { repeatIn, type RepeatedSteps } from './repeated-steps.ts'
 
 export type Candidate = DeferredLoads | RepeatedSteps

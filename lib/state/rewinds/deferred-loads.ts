@@ -8,7 +8,8 @@ import type { Metrics } from '../metrics.ts'
 import { launchOf, type Call, type Member, type Shape, type Stretch } from '../model.ts'
 import { jsonOf } from '../payload.ts'
 import type { Batch } from '../types.ts'
-import { passOf, type ShapedGroup } from './passes.ts'
+import { passOf } from './passes.ts'
+import type { ShapedGroup } from '../shaped-groups.ts'
 import { sight, sightGroup, type Sightings } from './retraining.ts'
 
 /** The waiting loads with which the ranks of a launch begin one pass. */

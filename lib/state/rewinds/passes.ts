@@ -9,15 +9,15 @@ import { valueAt } from '../../base/assert.ts'
 import { Kind } from '../../record/index.ts'
 import { parseState } from '../../record/run-state.ts'
 import { PASSES_MAX } from '../limits.ts'
-import { launchOf, Presence, rankOf } from '../model.ts'
+import { isSplit, launchOf, Presence, rankOf } from '../model.ts'
 import type { Call, Launch, Member, Shape, Stretch, Turn } from '../model.ts'
 import { jsonOf } from '../payload.ts'
+import { shapeOf, type ShapedGroup } from '../shaped-groups.ts'
 import { StepSet } from '../steps.ts'
 import type { Batch } from '../types.ts'
 import { noteFirstPositive, noteScale } from './old-rules.ts'
 
 type Group = Batch['groups'][number]
-export type ShapedGroup = [shape: Shape, group: Group]
 
 /** What a batch has changed, besides steps. */
 export interface Changes {
@@ -42,26 +42,39 @@ export function follow(member: Member, batch: Batch, groups: readonly ShapedGrou
   const changes: Changes = { calls: [], stretches: 0 }
   const payloads = launchOf(member).kind === 'legacy' ? [] : batch.payloads
   const calls = payloads.filter(({ kind, seq }) => kind === Kind.resume && seq >= from)
-  if (calls.length === 0 && groups.every((one) => ascends(member, one, from))) {
+  const splits = groups.some(([{ isPart }]) => isPart) ? splitGroupsOf(member, batch) : []
+  const { stretches, splitSteps } = member.unpack()
+  const isAscending =
+    groups.every(([shape, group]) => ascends(group, stretches.get(shape)?.last, from)) &&
+    splits.every((group) => ascends(group, splitSteps?.get(group.layout), from))
+  if (calls.length === 0 && isAscending) {
     followAscending(member, groups, changes)
+    for (const group of splits) loggedSplit(member, group, group.count - 1)
     return changes
   }
   const inOrder = calls.map(({ seq, time, body }) => ({
     seq,
     take: () => called(member, seq, time + member.clock.offset, jsonOf(body), changes),
   }))
-  for (const one of groups) {
-    for (let i = 0; i < one[1].count; i++) {
-      const seq = valueAt(one[1].seqs, i)
-      if (seq >= from) inOrder.push({ seq, take: () => logged(member, one, i, changes) })
-    }
+  const add = ({ count, seqs }: Group, take: (i: number) => void): void => {
+    for (let i = 0; i < count; i++)
+      if (valueAt(seqs, i) >= from) inOrder.push({ seq: valueAt(seqs, i), take: () => take(i) })
   }
+  // The sort is stable, so a call begins its pass before its parts are taken.
+  for (const group of splits) add(group, (i) => loggedSplit(member, group, i))
+  for (const one of groups) add(one[1], (i) => logged(member, one, i, changes))
   for (const { take } of inOrder.sort((a, b) => a.seq - b.seq)) take()
   return changes
 }
 
-function ascends(member: Member, [shape, { count, seqs, steps }]: ShapedGroup, from: number): boolean {
-  let last = member.unpack().stretches.get(shape)?.last ?? -1
+const splitGroupsOf = (member: Member, batch: Batch): Group[] =>
+  batch.groups.filter((group) => {
+    const shape = shapeOf(member, batch, group)
+    return shape !== null && isSplit(shape)
+  })
+
+function ascends({ count, seqs, steps }: Group, before: number | undefined, from: number): boolean {
+  let last = before ?? -1
   for (let i = 0; i < count; i++) {
     if (valueAt(steps, i) < last) return false
     last = valueAt(steps, i)
@@ -97,17 +110,25 @@ function stepAt(group: Group | undefined, seq = Infinity): number {
   return i < 0 ? -1 : valueAt(group.steps, i)
 }
 
-function logged(
-  member: Member,
-  [shape, { seqs, steps, times }]: ShapedGroup,
-  i: number,
-  changes: Changes,
-): void {
+/** Stored cuts name passes by number, so splitting a shape must not change where they begin. */
+function loggedSplit(member: Member, group: Group, i: number): void {
+  const [details, step] = [member.edit(), valueAt(group.steps, i)]
+  if (step < (details.splitSteps?.get(group.layout) ?? -1)) goBack(member, group, i)
+  details.splitSteps ??= new Map()
+  details.splitSteps.set(group.layout, step)
+}
+
+function goBack(member: Member, { seqs, times }: Group, i: number): void {
+  if (member.turns.length < PASSES_MAX && launchOf(member).kind !== 'legacy')
+    turn(member, { seq: valueAt(seqs, i), time: valueAt(times, i) + member.clock.offset, step: null })
+}
+
+function logged(member: Member, [shape, group]: ShapedGroup, i: number, changes: Changes): void {
   const details = member.edit()
-  const [seq, step] = [valueAt(seqs, i), valueAt(steps, i)]
+  const [seq, step] = [valueAt(group.seqs, i), valueAt(group.steps, i)]
   const isBack = step < (details.stretches.get(shape)?.last ?? -1)
-  if (isBack && member.turns.length < PASSES_MAX && launchOf(member).kind !== 'legacy')
-    turn(member, { seq, time: valueAt(times, i) + member.clock.offset, step: null })
+  if (isBack && shape.isPart) details.hasUnorderedParts = true
+  else if (isBack) goBack(member, group, i)
   const stretch = stretchOf(member, shape, step, seq, changes)
   extend(stretch, shape, step, changes)
   stretch.isBehind = details.highestOwn > step + 1
@@ -140,6 +161,7 @@ function turn(member: Member, next: Turn): void {
   const details = member.edit()
   member.turns.push(next)
   details.stretches.clear()
+  details.splitSteps?.clear()
   details.highest = details.highestOwn = -1
 }
 

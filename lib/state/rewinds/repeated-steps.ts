@@ -11,7 +11,8 @@ import type { Batch } from '../types.ts'
 import { isAutomatic } from './axes.ts'
 import { limitUnder } from './cuts.ts'
 import { beganAt } from './deferred-loads.ts'
-import { passOf, type ShapedGroup } from './passes.ts'
+import { passOf } from './passes.ts'
+import type { ShapedGroup } from '../shaped-groups.ts'
 
 /** Two consecutive steps of a metric that a launch has logged again. */
 export interface RepeatedSteps {

@@ -12,13 +12,14 @@ import { Launches, precedes } from '../membership/launches.ts'
 import { isAccepted, type Members } from '../membership/members.ts'
 import { familiesOf } from '../metric-ranges.ts'
 import type { Metrics } from '../metrics.ts'
-import { launchOf, rankOf } from '../model.ts'
+import { familiesIn, launchOf, rankOf } from '../model.ts'
 import type { Call, Family, Launch, Member, Rewind, Stretch } from '../model.ts'
 import type { Batch, Cut, CutBody, RetrainingBody } from '../types.ts'
 import { Candidates } from './candidates.ts'
 import { cutsOf, firstChange, inForce, NO_CUT, resolvedOf, rollbackLimit } from './cuts.ts'
 import { hasUpdate, sightRecords, type DeferredLoads, type Records } from './deferred-loads.ts'
-import { follow, movePresence, type ShapedGroup } from './passes.ts'
+import { follow, movePresence } from './passes.ts'
+import type { ShapedGroup } from '../shaped-groups.ts'
 import { extendsRewind, youngStretches, type RepeatedSteps } from './repeated-steps.ts'
 import { isRetraining, retrainedOf, type Retrained } from './retraining.ts'
 import { abandons, firstCallOf, hasLoadedBefore, isSameCall } from './rollbacks.ts'
@@ -175,7 +176,7 @@ export class Timeline {
     // Readers look for limits only in families that have cuts.
     this.inForce.set(role, this.inForce.get(role) ?? [])
     this.renew(role, around)
-    const families = [...writer.layouts.values()].flatMap(({ shape }) => shape.families)
+    const families = [...writer.layouts.values()].flatMap(({ shape }) => familiesIn(shape))
     for (const family of new Set(families)) around.rewound(family, step)
   }
 

@@ -20,7 +20,8 @@ import {
   HOLDER, isOlder, SEQ, SLOT_HEAD, WEIGHT, type Block, type Family, type Launch, type Member, type Metric,
   type Newest, type Role, type Shape, type Track,
 } from '../model.ts'
-import { passOf, type ShapedGroup } from '../rewinds/passes.ts'
+import { passOf } from '../rewinds/passes.ts'
+import { shapedGroups, shapeOf, type ShapedGroup } from '../shaped-groups.ts'
 import type { LaterPass, PassRow, PassRows } from './pass-rows.ts'
 import { jsonOf } from '../payload.ts'
 import { takeVacantSlot } from '../membership/pool-slots.ts'
@@ -450,21 +451,11 @@ function isReplaced(member: Member, family: Family, step: number): boolean {
 }
 
 /** The groups of a batch that can be named; the points of the others are booked as rejected. */
-export function shapedGroups(member: Member, batch: Batch, from: number): ShapedGroup[] {
-  const groups: ShapedGroup[] = []
+export function groupsToMerge(member: Member, batch: Batch, from: number): ShapedGroup[] {
   for (const group of batch.groups) {
-    const shape = shapeOf(member, batch, group)
-    if (shape === null) member.edit().rejected += pointsFrom(group, from)
-    else if (group.count > 0) groups.push([shape, group])
+    if (shapeOf(member, batch, group) === null) member.edit().rejected += pointsFrom(group, from)
   }
-  return groups
-}
-
-/** null: the definition of the layout is in a hole, so nobody can say what these points are. */
-export function shapeOf(member: Member, batch: Batch, group: Group): Shape | null {
-  const layout = member.layouts.get(group.layout)
-  if (layout === undefined || layout.from > batch.lastSeq) return null
-  return layout.shape.metrics.length === group.width ? layout.shape : null
+  return shapedGroups(member, batch, batch.groups)
 }
 
 function rewindsOf(batch: Batch): Rewind[] {

@@ -9,7 +9,7 @@ import { append, partOf, resultOf, survivorsOf, type Part } from './combine.ts'
 import { EarlyValues } from './early-values.ts'
 import { modeAt, type MergeRules } from './merge-rules.ts'
 import type { Family, Member, Metric } from '../model.ts'
-import type { ShapedGroup } from '../rewinds/passes.ts'
+import type { ShapedGroup } from '../shaped-groups.ts'
 
 interface Row {
   byMember: Map<Member, Part[]>
