@@ -10,10 +10,13 @@ import time
 from collections.abc import Callable
 from fractions import Fraction
 from importlib import import_module
+from itertools import batched
 from typing import Any
 
 JOB: dict[str, Any] = json.loads(sys.argv[1])
 WIDTH: int = JOB["width"]
+TIMED_POINTS = 1000
+"""Calls are prepared and timed together, since reading the clock costs as much as one."""
 NAMES = [f"acc/{at}" for at in range(max(200, 4 * WIDTH))]
 FIXED = NAMES[:WIDTH]
 TYPES: dict[str, Callable[[int], Any]] = {"float": float, "int": int, "bool": bool, "object": Fraction}
@@ -35,26 +38,29 @@ def nested(values: dict[str, Any]) -> dict[str, Any]:
     return tree
 
 
+def calls_of(step: int, rank: int, pick: random.Random) -> list[tuple[dict[str, Any], int | None, int]]:
+    """The values, the step and the number of points of each call."""
+    names, value = ["loss", *VARIETIES[JOB["variety"]](pick, step)], TYPES[JOB["type"]](step % 1000 + rank)
+    parts = [dict.fromkeys(names[at :: JOB["calls"]], value) for at in range(min(JOB["calls"], len(names)))]
+    number = step * JOB["stride"] if JOB["stride"] > 0 else None
+    return [(nested(part) if JOB["isNested"] else part, number, len(part)) for part in parts]
+
+
 def main(first: int, end: int) -> None:
     run = import_module(JOB.get("tracker", "rankzero")).init()
     rank, points, seconds = getattr(run, "rank", 0), 0, 0.0
     pick = random.Random(f"{first} {0 if JOB['ranksAgree'] else rank}")
-    choose, convert, calls = VARIETIES[JOB["variety"]], TYPES[JOB["type"]], JOB["calls"]
     if JOB["define"] is not None:
         run.define("loss", **JOB["define"])
     if first > 0 and JOB["stride"] > 0:
         run.resume(first * JOB["stride"])
-    for step in range(first, end):
-        names = ["loss", *choose(pick, step)]
-        values = dict.fromkeys(names, convert(step % 1000 + rank))
-        parts = [values] if calls == 1 else [{name: values[name] for name in names[at::calls]} for at in range(calls)]
-        parts = [nested(part) if JOB["isNested"] else part for part in parts if part]
-        number = step * JOB["stride"] if JOB["stride"] > 0 else None
-        begun = time.perf_counter()
-        for part in parts:
-            run.log(part, step=number)
-        seconds += time.perf_counter() - begun
-        points += len(values)
+    for steps in batched(range(first, end), max(1, TIMED_POINTS // (WIDTH + 1))):
+        calls = [call for step in steps for call in calls_of(step, rank, pick)]
+        begun = time.thread_time()
+        for values, number, _ in calls:
+            run.log(values, step=number)
+        seconds += time.thread_time() - begun
+        points += sum(count for _, _, count in calls)
     if JOB.get("tracker") == "wandb":
         run.finish()
     print(f"logged {points} points in {seconds} s\n", end="", flush=True)

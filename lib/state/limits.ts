@@ -82,6 +82,10 @@ export const OPEN_REPEATS_MAX = 50_000
 export const CALL_KINDS_MAX = 1024
 /** Combinations of optional keys that are told apart for one call. Matching visits each of them. */
 export const OPTIONAL_KINDS_MAX = 16
+/** After so many kinds, a call that has so many more sets of names gets one kind for all further ones … */
+export const VARYING_SETS = 16
+/** … and so many calls are watched for that at a time. */
+export const VARYING_CALLS_MAX = 4
 /**
  * Runs of evenly spaced calls that are remembered of rank 0, and of all other ranks together. A loop takes a
  * few per epoch, or one per step if it logs at random. They bound how far a rank can fall behind.

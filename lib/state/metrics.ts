@@ -4,7 +4,7 @@
  * In: the layouts of instances and the views they declare, in ledger order. Out: the same objects on every
  * replay.
  * Invariants: a metric is in exactly one family; the metrics of a family occur in the same shapes; families
- * only split, and have at most twice FAMILY_SHAPES_MAX shapes and one more.
+ * only split, and have at most twice FAMILY_SHAPES_MAX shapes and two more.
  */
 import { present } from '../base/assert.ts'
 import {
@@ -85,7 +85,9 @@ export class Metrics {
     if (fresh.metrics.length > 0) this.families.add(fresh)
     const touched = Map.groupBy(new Set(metrics), ({ family }) => family)
     const families = Array.from(touched, ([family, part]) => this.split(family, part))
-    const isCrowded = families.some(({ shapes }) => shapes.length >= FAMILY_SHAPES_MAX)
+    // Splitting one family gains nothing, unless its names keep coming in other orders or numbers.
+    const most = metrics.length === 1 ? Infinity : (families.length === 1 ? 2 : 1) * FAMILY_SHAPES_MAX
+    const isCrowded = families.some(({ shapes }) => shapes.length >= most)
     const shape = isCrowded ? this.splitShape(metrics, families) : this.addShape(metrics, families, false)
     byNames.set(key, shape)
     return shape

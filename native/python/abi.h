@@ -82,6 +82,8 @@ int PyTuple_SetItem(PyObject *, Py_ssize_t, PyObject *);
 Py_ssize_t PyTuple_Size(PyObject *);
 PyObject *PyType_FromSpec(PyType_Spec *);
 int PyUnicode_Compare(PyObject *, PyObject *);
+PyObject *PyUnicode_Concat(PyObject *, PyObject *);
+Py_ssize_t PyUnicode_GetLength(PyObject *);
 PyObject *PyUnicode_InternFromString(const char *);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * The usual call of run.log() in Python: a dict of plain numbers with known names, and room in the ring.
+ * The usual call of run.log() in Python: a dict of plain numbers, also nested, with known names.
  * Every other call goes unchanged to WorkerRun._log, the pure twin, which writes the same bytes.
  *
  * The numbers that both twins change are fields of the base classes below, so there is one copy of each.
@@ -21,6 +21,8 @@
 #define NO_STEP (-1)
 /* As in shapes.py. A call with this many names goes to Python, which has its values packed by pack(). */
 #define WIDE_NAMES 4096
+/* As in values.py. */
+#define DEPTH_MAX 16
 
 /* The format is in docs/contributing/journal.md. Cells are indexes of doubles in the journal's header. */
 enum { KIND_VALUES = 2, FLAG_WEIGHT = 1, FLAG_MARK = 2, CELL_EVEN = 16, CELL_ODD = 18, CELL_HEAD = 23 };
@@ -53,7 +55,7 @@ typedef struct {
 
 static Cache cache;
 static struct { PyObject *step, *weight, *log, *known, *nested, *journal, *u8, *best, *layout, *spans, *id,
-                         *last; } name;
+                         *last, *slash; } name;
 
 /* The flag of forks.py. It is zero in a forked child until Python has detached the parent's journal. */
 static volatile char *unforked = (char[]){0};
@@ -277,6 +279,51 @@ static bool fill_cache(Run *run, PyObject *values) {
   return usable;
 }
 
+static bool write_call(Run *run, const Call *call) {
+  return write_record(run, call) || (fill_cache(run, call->values) && write_record(run, call));
+}
+
+/* --- nested dicts, as _add_plain() of values.py. Strings never start the garbage collector. */
+
+static bool add_plain(PyObject *values, PyObject *prefix, PyObject *flat, int depth) {
+  PyObject *key, *value;
+  bool fits = true;
+  for (Py_ssize_t at = 0; fits && PyDict_Next(values, &at, &key, &value);) {
+    if (Py_TYPE(key) != &PyUnicode_Type || PyUnicode_GetLength(key) == 0) return false;
+    PyObject *joined = prefix ? PyUnicode_Concat(prefix, key) : (Py_IncRef(key), key);
+    if (!joined) return false;
+    if (Py_TYPE(value) == &PyDict_Type) {
+      PyObject *inner = depth > 0 ? PyUnicode_Concat(joined, name.slash) : NULL;
+      fits = inner && add_plain(value, inner, flat, depth - 1);
+      Py_DecRef(inner);
+    } else {
+      double number;
+      Py_ssize_t count = PyDict_Size(flat) + 1;
+      fits = count < WIDE_NAMES && read_number(value, &number) && PyDict_SetItem(flat, joined, value) == 0 &&
+             PyDict_Size(flat) == count;
+    }
+    Py_DecRef(joined);
+  }
+  return fits;
+}
+
+static bool is_nested(PyObject *values) {
+  PyObject *key, *value;
+  for (Py_ssize_t at = 0; PyDict_Next(values, &at, &key, &value);) {
+    if (Py_TYPE(value) == &PyDict_Type) return true;
+  }
+  return false;
+}
+
+static bool write_nested(Run *run, Call call) {
+  PyObject *flat = !PyErr_Occurred() && is_nested(call.values) ? PyDict_New() : NULL;
+  bool is_flat = flat && add_plain(call.values, NULL, flat, DEPTH_MAX);
+  call.values = flat;
+  bool is_written = is_flat && write_call(run, &call);
+  Py_DecRef(flat);
+  return is_written;
+}
+
 /* --- what Python sees */
 
 static PyObject *log_in_python(Run *run, PyObject *const *args, Py_ssize_t count, PyObject *keywords) {
@@ -299,8 +346,7 @@ static PyObject *log_in_python(Run *run, PyObject *const *args, Py_ssize_t count
 
 static PyObject *run_log(Run *run, PyObject *const *args, Py_ssize_t count, PyObject *keywords) {
   Call call;
-  if (read_call(args, count, keywords, &call) &&
-      (write_record(run, &call) || (fill_cache(run, call.values) && write_record(run, &call)))) {
+  if (read_call(args, count, keywords, &call) && (write_call(run, &call) || write_nested(run, call))) {
     Py_IncRef(Py_None);
     return Py_None;
   }
@@ -431,7 +477,7 @@ __attribute__((visibility("default"))) PyObject *PyInit__writer(void) {
   if (module && INTERN(step, "step") && INTERN(weight, "weight") && INTERN(log, "_log") &&
       INTERN(known, "_known") && INTERN(nested, "_nested") && INTERN(journal, "_journal") &&
       INTERN(u8, "_u8") && INTERN(best, "best") && INTERN(layout, "layout") && INTERN(spans, "spans") &&
-      INTERN(id, "id") && INTERN(last, "last") &&
+      INTERN(id, "id") && INTERN(last, "last") && INTERN(slash, "/") &&
       add_class(module, "rankzero._writer.SpanState", sizeof(Span), span_slots) &&
       add_class(module, "rankzero._writer.JournalState", sizeof(Journal), journal_slots) &&
       add_class(module, "rankzero._writer.RunState", sizeof(Run), run_slots) &&

@@ -41,7 +41,15 @@ const log = fc.tuple(names, fc.tuple(value, value, value), step, weight).chain((
 const splitLog = fc.tuple(fc.constantFrom('b', 'z'), value, fc.constantFrom('', 'step=7', 'weight=2'))
   .map(([last, number, rest]) =>
     `run.log({**{'w%d' % i: i for i in range(110)}, '${last}': ${number}}, ${rest})`)
+/** Most have the names `a` and `g/b`, or ones that a wrong rule would take for them. */
+const nestedLog = fc.tuple(value, step).chain(([number, at]) =>
+  fc.constantFrom(
+    `{'a': 1, 'g': {'b': ${number}}}`, `{'a': 1, 'g/b': ${number}}`, `{'a': 1, 'g': {'b': 2}, 'g/b': 3}`,
+    `{'a': 1, 'e': {}, 'g': {'b': 2}}`, `{'a': 1, '': {}, 'g': {'b': 2}}`, `{'g/': 1}`, `{'g': {'': 2}}`,
+    `{'g': {1: 2}}`, `(lambda d: d.update(g=d) or d)({'a': 1})`,
+  ).map((dict) => `run.log(${dict}, step=${at})`))
 const statement = fc.oneof(
+  { arbitrary: nestedLog, weight: 8 },
   { arbitrary: log, weight: 30 },
   { arbitrary: splitLog, weight: 3 },
   fc.nat(30).map((to) => `run.resume(${to})`),
@@ -92,6 +100,7 @@ def counts():
     for _ in range(1000):
         run.log(values, step); run.log(values, weight=number); run.log({"m%d" % len(name): number})
         run.log(values, step=step, odd=number); run.log({"best": number})
+        run.log({"outer": values}); run.log({"outer": values, "outer/m1": number})
         writer.pack(values, (name,)); writer.pack(values, ("other",))
         try: run.log({name: Stop()})
         except KeyboardInterrupt: pass
@@ -107,13 +116,14 @@ print([(i, b - a) for i, (a, b) in enumerate(zip(counts(), counts())) if abs(b -
     .toBe('True (values=None, /, *more, step=None, weight=None, **odd) Logs one value per metric\n[]\n')
 })
 
-it('the C writer takes calls without a step, and counted steps, in a job with several ranks', () => {
+it('the C writer takes nested dicts, calls without a step and counted steps, in a job with several ranks', () => {
   const { stdout, stderr } = leave(`import rankzero
 from rankzero._logger.marks import CountedStep
 run = rankzero.init(rank=1, world_size=2)
 run._lifecycle._stop.set(); run._lifecycle._thread.join()
-run.log({"m": 0})
+run.log({"m": 0}); run.log({"g/m": 0})
 run._log = lambda *args, **kwargs: print("in Python")
+run.log({"g": {"m": 1}})
 run.log({"m": 1}); run.log({"m": 2}, step=CountedStep(7))
 print(run._marked_step, run._named_step)
 `, IN_C)

@@ -1,8 +1,10 @@
 /** What the matcher knows of one process beyond its log of calls. It is lost in a restart. Pure. */
 import { valueAt } from '../../base/assert.ts'
+import { least } from '../../base/extremes.ts'
 import { Placement, placementOf, tickOf } from '../../record/call-mark.ts'
 import { includes, type CallKind, type CallLog, type NamesOf } from '../../state/calls/call-logs.ts'
 import type { PayloadCall, ValuesCall } from '../../state/calls/marked-calls.ts'
+import { varyingMeasureOf } from '../../state/calls/varying-calls.ts'
 import { CALL_KINDS_MAX } from '../../state/limits.ts'
 import type { Member } from '../../state/model.ts'
 import { MATCH_FIRST_CALLS } from '../limits.ts'
@@ -82,7 +84,7 @@ export class Caller {
   readonly times = new CallTimes()
   readonly #seen = new Map<CallKind, number>()
   readonly #relations = new Map<Caller, Relation>()
-  readonly #commonNames = new Map<CallKind, { names: string[]; kinds: number }>()
+  readonly #commonNames = new Map<CallKind, { counts: Map<string, number>; names: string[]; kinds: number }>()
   /** Common names whose value has repeated, such as `epoch`. They label a call, and measure nothing. */
   readonly #labels = new Set<string>()
   readonly #columns = new Map<number, ReadonlyMap<string, number>>()
@@ -135,17 +137,23 @@ export class Caller {
     return earlier !== null && valueIn(earlier) === valueIn(call)
   }
 
-  /** The names that a kind has in common with different calls, as `loss` is in the calls of several tasks. */
+  /**
+   * The names that a kind has in common with different calls, as `loss` is in the calls of several tasks.
+   * The one that most of them have comes first.
+   */
   #commonMeasures(kind: CallKind): readonly string[] {
     const { kinds } = this.log
     if (kinds.length === 1) return []
-    const known = this.#commonNames.get(kind) ?? { names: [], kinds: 0 }
+    const known = this.#commonNames.get(kind) ?? { counts: new Map<string, number>(), names: [], kinds: 0 }
     if (known.kinds === 0) this.#commonNames.set(kind, known)
-    for (; known.kinds < kinds.length; known.kinds++) {
-      const { names } = kinds[known.kinds] ?? kind
-      if (includes(names, kind.names) || includes(kind.names, names) || overlap(names, kind.names) === 0)
-        continue
-      known.names = [...new Set([...known.names, ...[...kind.names].filter((name) => names.has(name))])]
+    if (known.kinds < kinds.length) {
+      const { counts } = known
+      for (const { names } of kinds.slice(known.kinds)) {
+        if (includes(names, kind.names) || includes(kind.names, names)) continue
+        for (const name of kind.names) if (names.has(name)) counts.set(name, (counts.get(name) ?? 0) + 1)
+      }
+      known.names = [...counts].sort(([, a], [, b]) => b - a).map(([name]) => name)
+      known.kinds = kinds.length
     }
     return known.names.length === 0 ? known.names : known.names.filter((name) => !this.#labels.has(name))
   }
@@ -155,7 +163,7 @@ export class Caller {
     const { pairs } = this.#relationTo(leader)
     const [mine, theirs] = [this.log.kinds, leader.log.kinds]
     const known = pairs.get(kind)
-    const [measure] = this.#commonMeasures(kind)
+    const measure = varyingMeasureOf(this.log.varying, kind.names) ?? this.#commonMeasures(kind)[0]
     const isValid = known !== undefined && known.measure === measure
     if (isValid && known.mine === mine.length && known.theirs === theirs.length) return known.pair
     const isAffected =
@@ -183,7 +191,8 @@ export class Caller {
 
   #dropExtras(leader: Caller, pair: Pair): void {
     const { extras } = this.#relationTo(leader)
-    for (const kind of pair.theirs.filter((one) => isLonger(one, pair))) {
+    const fewest = least(pair.theirs.map(({ names }) => names.size))
+    for (const kind of pair.theirs.filter((one) => one.names.size > fewest && isLonger(one, pair))) {
       if (!extras.has(kind) && wasSkipped(pair, kind, leader.log)) extras.set(kind, true)
       if (extras.get(kind) === true) pair.theirs = pair.theirs.filter((one) => one !== kind)
     }

@@ -52,11 +52,10 @@ export interface Matching {
   isChanged: boolean
 }
 
-/** A layout record, which is parsed only if a call without a step needs it. */
-interface Definition {
-  seq: number
-  body: Uint8Array
-  json?: Record<string, unknown>
+/** Layout records, which are parsed only if a call without a step needs one. */
+interface Definitions {
+  records: { seq: number; body: Uint8Array }[]
+  names?: Map<unknown, unknown>
 }
 
 const utf8 = new TextEncoder()
@@ -71,7 +70,7 @@ export class Matcher implements Leaders {
   readonly #loaded: LoadedSteps
   readonly #merged: MergedNames
   /** The layouts that processes have defined in batches which the state may not have applied yet. */
-  readonly #definitions = new Map<Member, Definition[]>()
+  readonly #definitions = new Map<Member, Definitions>()
   /** By role, then by name: no rank below this one has logged it without a step. */
   readonly #lowest = new Map<string, Map<string, number>>()
   /** Caches the lowest of those ranks for the names of a kind. */
@@ -277,18 +276,20 @@ export class Matcher implements Leaders {
     if (known === undefined && payloads.length === 0) return
     const { acked } = member.unpack()
     const added = payloads.filter(({ kind }) => kind === Kind.layout).map(({ seq, body }) => ({ seq, body }))
-    const definitions = [...(known ?? []).filter(({ seq }) => seq > acked), ...added]
-    if (definitions.length > 0) this.#definitions.set(member, definitions)
+    const records = [...(known?.records ?? []).filter(({ seq }) => seq > acked), ...added]
+    if (records.length > 0) this.#definitions.set(member, { records })
     else this.#definitions.delete(member)
   }
 
   #namesOf(member: Member, layout: number): readonly string[] | undefined {
     const stored = storedNames(member, layout)
     if (stored !== undefined) return stored
-    const found = this.#definitions
-      .get(member)
-      ?.find((one) => (one.json ??= jsonOf(one.body))['id'] === layout)
-    const names = found?.json?.['names']
+    const definitions = this.#definitions.get(member)
+    if (definitions === undefined) return undefined
+    definitions.names ??= new Map(
+      definitions.records.map(({ body }) => jsonOf(body)).map(({ id, names }) => [id, names]),
+    )
+    const names = definitions.names.get(layout)
     return Array.isArray(names) ? names.map(String) : undefined
   }
 }

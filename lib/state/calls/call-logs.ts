@@ -5,11 +5,12 @@
  * plain data so that the matcher can copy them: its copy runs ahead of the ledger.
  */
 import { Placement, placementOf, tickOf } from '../../record/call-mark.ts'
-import { CALL_KINDS_MAX, CALL_RUNS_MAX, CALL_RUNS_MIN, OPTIONAL_KINDS_MAX } from '../limits.ts'
+import { CALL_KINDS_MAX, CALL_RUNS_MAX, CALL_RUNS_MIN, OPTIONAL_KINDS_MAX, VARYING_SETS } from '../limits.ts'
 import { isOver, type Launch, type Member } from '../model.ts'
 import type { Batch } from '../types.ts'
 import { markedCallsOf, type PayloadCall, type ValuesCall } from './marked-calls.ts'
 import { append, newSeries, type Series } from './series.ts'
+import { varyingCallOf, type VaryingCall } from './varying-calls.ts'
 
 /** The step of a call that belongs to no row. */
 export const NO_ROW = -1
@@ -37,6 +38,7 @@ export interface CallLog {
   kindsByKey: Map<number | string, CallKind | null>
   /** How many of those are of payloads. Files often have new names, which must not crowd out metrics. */
   payloadKinds: number
+  varying: VaryingCall<CallKind>[]
   /** Of each call. */
   ticks: Series
   tick: number
@@ -80,7 +82,7 @@ export function logOf({ logs }: CallLogs, member: Member): CallLog {
     const { rank, worldSize } = member.unpack().origin
     const runsMax = rank === 0 ? CALL_RUNS_MAX : CALL_RUNS_MAX / worldSize
     const counters = { payloadKinds: 0, tick: 0, step: -1, hasDrifted: false, rewinds: 0, runsMax }
-    log = { kinds: [], kindsByKey: new Map(), ticks: newSeries(), ...counters }
+    log = { kinds: [], kindsByKey: new Map(), varying: [], ticks: newSeries(), ...counters }
     logs.set(member.index, log)
   }
   return log
@@ -99,12 +101,13 @@ export function kindOf(
   if (known !== undefined) return known
   if (typeof key === 'string' && log.payloadKinds >= CALL_KINDS_MAX) return null
   const names = typeof key === 'string' ? [key] : namesOf(key)
-  const kind = names === undefined ? null : kindWith(all, log, names, typeof key === 'string')
+  const kind = names === undefined ? null : kindWith(all, log, names, call)
   log.kindsByKey.set(key, kind)
   return kind
 }
 
-function kindWith(all: CallLogs, log: CallLog, list: readonly string[], isPayload: boolean): CallKind | null {
+function kindWith(all: CallLogs, log: CallLog, list: readonly string[], call: ValuesCall | PayloadCall): CallKind | null {
+  const isPayload = call.type === 'payload'
   const key = JSON.stringify(list.toSorted())
   const names = all.nameSets.get(key) ?? new Set(list)
   const contained = log.kinds.filter((kind) => includes(names, kind.names))
@@ -113,13 +116,26 @@ function kindWith(all: CallLogs, log: CallLog, list: readonly string[], isPayloa
   // Optional keys give ever new combinations, all of which are matched like the call without them.
   const core = contained.at(-1)?.names
   const variants = core === undefined ? 0 : log.kinds.filter((kind) => includes(kind.names, core)).length
-  const isFull = !isPayload && log.kinds.length - log.payloadKinds >= CALL_KINDS_MAX
-  if (isFull || variants > OPTIONAL_KINDS_MAX) return closest ?? null
+  if (variants > OPTIONAL_KINDS_MAX) return closest ?? null
+  const ofValues = log.kinds.length - log.payloadKinds
+  const varying = isPayload || ofValues < VARYING_SETS ? null : varyingCallOf(log.varying, valuesOf(call, list))
+  if (varying) return (varying.kind ??= addKind(log, new Set([...varying.names, OTHER_NAMES])))
+  if (!isPayload && ofValues >= CALL_KINDS_MAX) return closest ?? null
+  all.nameSets.set(key, names)
+  log.payloadKinds += Number(isPayload)
+  return addKind(log, names)
+}
+
+/** Stands for the names that vary. Without it, the other kinds of the call would pass for longer calls. */
+const OTHER_NAMES = '\0other names'
+
+const valuesOf = ({ group, index }: ValuesCall, names: readonly string[]): Map<string, number> =>
+  new Map(names.map((name, column) => [name, group.values[column * group.count + index] ?? NaN]))
+
+function addKind(log: CallLog, names: ReadonlySet<string>): CallKind {
   const counters = { pinned: 0, lastStep: -1, firstTick: -1, lastTick: -1, inLastTick: 0 }
   const kind = { names, places: newSeries(), steps: newSeries(), ...counters }
-  all.nameSets.set(key, names)
   log.kinds.push(kind)
-  log.payloadKinds += Number(isPayload)
   return kind
 }
 

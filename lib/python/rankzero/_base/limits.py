@@ -20,6 +20,8 @@ OUTPUT_LINE_BYTES = 64
 NAME_CODEPOINTS_MAX = 1024
 LAYOUT_NAMES_MAX = 65_536
 LAYOUTS_MAX = 65_536
+NAME_LAYOUTS_MAX = 16
+"""Sets of names that one name is in before further calls with a step are written in parts."""
 NAMES_MAX = 1_000_000
 WORLD_SIZE_MAX = 2**20
 ROLE_CHARS_MAX = 64

@@ -106,7 +106,7 @@ class PendingValues:
                 weight = self._read_weight(call, until)
                 self._read(call, until)
                 if call.numbers:
-                    shape = self._shapes.of(tuple(call.names))
+                    shape = self._shapes.of(tuple(call.names), call.mark == 0)
                     self.write(shape, call.numbers, call.step, weight, call.mark, call)
             except Exception as error:
                 if is_foreign(error):
