@@ -1,5 +1,5 @@
 /** Runs a job of job.py, and reads its run. Each operation checks its result, and returns its cost. */
-import { readdirSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { benchPath, importDist, RANKZERO, readStatus } from '../kit.js'
 import { PYTHON, until } from '../long/workspace.js'
@@ -37,7 +37,8 @@ export class Run {
       const first = Math.max(0, Math.floor((launch - REPEATED) * share))
       costs.push(await this.#launch(first, Math.ceil((launch + 1) * share)))
     }
-    return totalOf([...costs, await this.#command('sync', this.id)])
+    const isLeft = readFileSync(join(this.parent, this.id, 'log'), 'utf8').includes('left to index')
+    return totalOf(isLeft ? [...costs, await this.#command('sync', this.id)] : costs)
   }
 
   resume() {

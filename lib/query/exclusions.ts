@@ -1,5 +1,6 @@
 /** Finds the points that do not count for any row, by the same rules as `points()`. */
 import type { Ledger } from '../ledger/index.ts'
+import { isAccepted } from '../state/membership/members.ts'
 import type { Family, Member, Metric } from '../state/model.ts'
 import { countedIn, orderOf, supersededIn, type Order } from './core-order.ts'
 import type { StepRange } from './core-ranges.ts'
@@ -20,10 +21,12 @@ export interface Exclusion {
 export function* exclusionsIn(
   ledger: Ledger,
   history: History,
-  families: readonly Family[],
+  all: readonly Family[],
   [first, last]: StepRange,
   bytesMax: number,
 ): Generator<Exclusion[]> {
+  const families = all.filter((family) => !countsInFull(family, history))
+  if (families.length === 0) return
   const groups = new Map(families.map((family) => [family, groupsOf(family, history)]))
   const wanted = [...groups.values()].flat().map((metrics) => metrics[0]!)
   // Without a limit on its steps, each part would read all later records only to discard them.
@@ -46,6 +49,19 @@ export function* exclusionsIn(
     width = collector.upTo < to ? collector.upTo - from : isEmpty ? Infinity : 2 * width
     from = Math.min(collector.upTo, to)
   }
+}
+
+/** True if each record is the only one of its rank and step, and no rule chooses among them. */
+function countsInFull(family: Family, { timeline }: History): boolean {
+  const [shape, other] = family.shapes
+  if (shape === undefined || other !== undefined || timeline.hasChoices(family)) return false
+  let steps = 0
+  for (const { lives } of shape.ranks) {
+    const [member, later] = lives
+    if (member === undefined || later !== undefined || !isAccepted(member)) return false
+    steps += member.unpack().tracks.get(shape)?.steps.size ?? 0
+  }
+  return steps === shape.records
 }
 
 /** The metrics of a family have the same records, and only `merge=` can make others count. */

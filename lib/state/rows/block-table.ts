@@ -26,6 +26,8 @@ export class BlockTable<Block extends Linked<Block>> {
   private buckets: (Block | null)[] = [null, null]
 
   get(step: number): Block | undefined {
+    // Rows usually close in order.
+    if (this.oldest === null || this.oldest.step === step) return this.oldest ?? undefined
     let block = this.buckets[this.bucketOf(step)] ?? null
     while (block !== null && block.step !== step) block = block.inBucket
     return block ?? undefined
