@@ -2,11 +2,11 @@
  * node bench/shapes/growth.js FIRST_SEED COUNT [--least RATIO]: finds jobs that cost more than their points.
  *
  * Each seed gives a job, which runs at two sizes through logging, a resume, an export and a chart. The costs
- * of the same job with one step are subtracted. It exits with 1 if a job fails, or grows too fast.
+ * of an empty job with its ranks and restarts are subtracted. It exits with 1 if a job fails, or grows too fast.
  */
 import { parseArgs } from 'node:util'
 import { Workspace } from '../long/workspace.js'
-import { describeJob, drawJob } from './draw.js'
+import { describeJob, drawJob, PLAIN } from './draw.js'
 import { Run, totalOf } from './operations.js'
 
 const OPERATIONS = ['log', 'resume', 'export', 'chart']
@@ -33,8 +33,15 @@ async function smallerOf(job, empty, least) {
   }
 }
 
+const empties = new Map()
+
+function emptyOf({ ranks, restarts }) {
+  const measure = () => costsOf({ ...PLAIN, ranks, restarts }, restarts + 1)
+  return empties.getOrInsertComputed(`${ranks} ${restarts}`, measure)
+}
+
 async function judge(job, least) {
-  const empty = await costsOf(job, job.restarts + 1)
+  const empty = await emptyOf(job)
   const small = await smallerOf(job, empty, least)
   const large = await costsOf(job, FACTOR * small.steps)
   const cpu = (large.cpu - empty.cpu) / (small.cpu - empty.cpu)

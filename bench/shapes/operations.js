@@ -1,9 +1,11 @@
 /** Runs a job of job.py, and reads its run. Each operation checks its result, and returns its cost. */
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { benchPath, importDist, RANKZERO, readStatus } from '../kit.js'
 import { PYTHON, until } from '../long/workspace.js'
 
+const { openDerived } = await importDist('derived/index.js')
+const { openToRead } = await importDist('query/index.js')
 const { decodeSeries, LINE } = await importDist('ui/model/core-frame.js')
 
 /** The share of a launch's steps that the next one logs again. */
@@ -30,15 +32,15 @@ export class Run {
     return readdirSync(this.parent).find((name) => readStatus(join(this.parent, name)) !== null)
   }
 
-  /** With all indexing, of which a short job leaves some to `sync`. */
+  /** With all indexing and delivery, of which a short job leaves some to `sync`. */
   async log() {
     const [costs, share] = [[], this.steps / (this.job.restarts + 1)]
     for (let launch = 0; launch <= this.job.restarts; launch++) {
       const first = Math.max(0, Math.floor((launch - REPEATED) * share))
       costs.push(await this.#launch(first, Math.ceil((launch + 1) * share)))
     }
-    const isLeft = readFileSync(join(this.parent, this.id, 'log'), 'utf8').includes('left to index')
-    return totalOf(isLeft ? [...costs, await this.#command('sync', this.id)] : costs)
+    const isComplete = !costs.at(-1).output.includes('pending') && this.#isIndexed()
+    return totalOf(isComplete ? costs : [...costs, await this.#command('sync', this.id)])
   }
 
   resume() {
@@ -78,6 +80,16 @@ export class Run {
     const { admitted } = readStatus(join(this.parent, this.id)).books
     if (admitted !== this.points) throw new Error(`${admitted} of ${this.points} points were stored`)
     return cost
+  }
+
+  #isIndexed() {
+    const ledger = openToRead(join(this.parent, this.id))
+    try {
+      const covered = openDerived(ledger)?.manifest.pos ?? 0
+      return ledger.entries(covered + 1).every(({ type }) => type !== 'batch')
+    } finally {
+      ledger.close()
+    }
   }
 
   #command(name, ...words) {

@@ -23,20 +23,20 @@ interface Source {
 
 /** Collects the records of one process. */
 export class SplitRecords {
-  readonly #sources = new Map<Shape, Source[]>()
+  private readonly sources = new Map<Shape, Source[]>()
 
   add(shape: SplitShape, records: RecordColumns): void {
     let offset = 0
     for (const part of shape.parts) {
       const source = { records, shape, offset }
-      if (this.#sources.get(part)?.push(source) === undefined) this.#sources.set(part, [source])
+      if (this.sources.get(part)?.push(source) === undefined) this.sources.set(part, [source])
       offset += part.metrics.length
     }
   }
 
   /** The parts of one call have the same seq. */
   *byPart(isWanted: (part: Shape) => boolean = () => true): Generator<[Shape, RecordColumns]> {
-    for (const [part, sources] of this.#sources) if (isWanted(part)) yield [part, bySeq(joined(sources))]
+    for (const [part, sources] of this.sources) if (isWanted(part)) yield [part, bySeq(joined(sources))]
   }
 }
 

@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { Shapes, type Layout } from '../../lib/logger/values/shapes.ts'
+import { Random } from '../sim/random.ts'
+import { VARIETIES } from '../state/varying-names.ts'
 
 function shapesOf(max: { names: number; layouts: number }) {
   const defined: Layout[] = []
@@ -27,6 +29,18 @@ describe('shapes', () => {
       expect(defined).toHaveLength(4)
       expect(shapes.of(['a', 'b']).id).toBe(defined[0]!.id)
     })
+
+  it.each(Object.entries(VARIETIES))('of calls with a step reuse their layouts: %s', (_, namesAt) => {
+    const [{ shapes, defined }, random] = [shapesOf({ names: 1e6, layouts: 1e6 }), new Random(1, 0)]
+    for (let step = 0; step < 1000; step++) {
+      const names = namesAt(random, step)
+      const { layouts, spans } = shapes.of(names, true)
+      expect(layouts.flatMap((layout) => layout.names)).toEqual(names)
+      expect(spans.reduce((sum, { size }) => sum + size, 0)).toBe(names.length)
+    }
+    expect(defined.filter(({ names }) => names.includes('loss')).length).toBeLessThanOrEqual(33)
+    expect(shapes.of(['loss', 'without a step']).layouts).toHaveLength(1)
+  })
 
   it('admit names up to the limit, and known ones for ever', () => {
     const { shapes } = shapesOf({ names: 2, layouts: 9 })

@@ -3,6 +3,7 @@
  *
  * docs/contributing/merging.md#calls-without-a-step has the rules.
  */
+import { greatest, least } from '../../base/extremes.ts'
 import { includes, NO_ROW, type CallKind, type CallLog } from '../../state/calls/call-logs.ts'
 import { countBelow, numberAt, search } from '../../state/calls/series.ts'
 
@@ -94,8 +95,29 @@ export function placeOf(
   const later = totalOf(kinds) - index
   if (later <= 0) return Infinity
   if (only !== undefined && kinds.length === 1) return numberAt(only.places, index)
-  const place = search(index, ticks.length - later, (one) => countBefore(kinds, one + 1) > index)
-  return countBefore(kinds, place) === index ? place : NaN
+  const isRight = (place: number): boolean => place >= 0 && countBefore(kinds, place) === index
+  let place = neighborOf(kinds, index)
+  if (!isRight(place)) {
+    place = search(index, ticks.length - later, (one) => countBefore(kinds, one + 1) > index)
+    if (!isRight(place)) return NaN
+  }
+  lastFound.set(kinds, { index, place })
+  return place
+}
+
+/** Most questions are about the call that was found last, or one next to it, which spares the search. */
+const lastFound = new WeakMap<readonly CallKind[], { index: number; place: number }>()
+
+/** The place of a call of these kinds that may be the one with this index; NaN if none is known. */
+function neighborOf(kinds: readonly CallKind[], index: number): number {
+  const last = lastFound.get(kinds)
+  if (last === undefined || Math.abs(index - last.index) > 1) return NaN
+  if (index === last.index) return last.place
+  const isNext = index > last.index
+  const near = kinds
+    .map(({ places }) => numberAt(places, isNext ? countBelow(places, last.place + 1) : countBelow(places, last.place) - 1))
+    .filter((place) => !Number.isNaN(place))
+  return near.length === 0 ? NaN : isNext ? least(near) : greatest(near)
 }
 
 /** The step of the call at a place; NaN unless it is of these kinds. */

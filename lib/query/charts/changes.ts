@@ -27,7 +27,7 @@ export interface Marks {
   members: Record<number, MemberMark>
   /** By shape: triples of member index, number of records, and last step of the current pass or -1. */
   shapes: number[][]
-  /** Absent if split shapes were numbered too, so that `shapes` fits only a run without any. */
+  /** Some shapes are parts. Stored marks without it may have numbered the split shapes instead. */
   countsParts?: true
   families: FamilyMark[]
   /** The view of each metric whose view is not the mean, as JSON, by metric ID. */
@@ -58,6 +58,8 @@ interface FamilyMark {
 /** Ascending ranges of steps, which may include steps that did not change. */
 export type Changes = (family: Family) => StepRange[]
 
+const hasParts = ({ metrics }: History): boolean => metrics.shapes.some(({ isPart }) => isPart)
+
 /** Take the marks before a `HistoryReader` advances, since its state changes in place. */
 export function marksOf(history: History): Marks {
   const { pos, members, metrics } = history
@@ -75,7 +77,7 @@ export function marksOf(history: History): Marks {
     pos,
     members: Object.fromEntries(active.map((member) => [member.index, memberMark(member)])),
     shapes: [...shapes.values()],
-    countsParts: true,
+    ...(hasParts(history) && { countsParts: true }),
     families: [...metrics.families].map((family) => familyMark(family)),
     views: Object.fromEntries(views.filter((entry): entry is [number, string] => entry[1] !== undefined)),
   }
@@ -88,7 +90,7 @@ export function marksOf(history: History): Marks {
 export function changesSince(ledger: Ledger, marks: Marks | null, history: History): Changes {
   if (marks === null || marks.pos > history.pos) return () => [ALL_STEPS]
   if (marks.pos === history.pos) return () => []
-  if (!marks.countsParts && history.metrics.shapes.some(({ isPart }) => isPart)) return () => [ALL_STEPS]
+  if (!marks.countsParts && hasParts(history)) return () => [ALL_STEPS]
   const comparison = new Comparison(ledger, marks, history)
   return (family) => comparison.of(family)
 }

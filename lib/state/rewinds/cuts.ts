@@ -53,8 +53,9 @@ export function cutsOf(
   launches: readonly Launch[],
   rewinds: readonly Rewind[],
   metrics: Metrics,
+  among: Iterable<Family> = metrics.families,
 ): Map<Family, Cuts> {
-  const families = [...metrics.families].filter((family) => family.role === role)
+  const families = [...among].filter((family) => family.role === role)
   const timed = new Map(families.map((family) => [family, new Map<Rewind, Limits[]>()]))
   for (const rewind of rewinds) {
     for (const { metrics: ranges, limits } of rewind.resolved?.timed ?? []) {

@@ -77,7 +77,8 @@ export class Timeline {
     this.watchRepeats(member, { batch, groups, from, to: Infinity }, around)
     for (let pass = passes; pass <= member.turns.length; pass++) this.outdate(member, pass)
     this.advancedRoles.add(launch.role)
-    if (stretches > 0 || this.rewinds.get(launch)?.length !== known) this.renew(launch.role, around)
+    if (this.rewinds.get(launch)?.length !== known) this.renew(launch.role, around)
+    else if (stretches > 0) this.renew(launch.role, around, calls.length > 0 ? undefined : groups)
     if (calls.length > 0 || member.turns.length > passes) this.report(member, passes, around)
   }
 
@@ -155,14 +156,24 @@ export class Timeline {
       .flatMap(([, rewinds]) => rewinds.toSorted((a, b) => a.firstTime - b.firstTime))
   }
 
-  /** After the role's cuts, the order of its launches or its steps have changed. */
-  renew(role: string, { metrics, rewound }: Surroundings): void {
-    if (!this.inForce.has(role)) return
-    this.advancedRoles.delete(role)
+  /**
+   * After the role's cuts, the order of its launches or its steps have changed.
+   *
+   * @param logged All that is new. Without it, a script that keeps logging new names would take quadratic time.
+   */
+  renew(role: string, { metrics, rewound }: Surroundings, logged?: readonly ShapedGroup[]): void {
+    const before = this.inForce.get(role)
+    if (before === undefined) return
     const rewinds = inForce(this.rewindsOf(role))
     this.inForce.set(role, rewinds)
-    for (const { metrics: globs } of rewinds) if (globs !== null) splitBy(metrics, role, globMatcher(globs))
-    for (const [family, cuts] of cutsOf(role, this.launches.of({ name: role }), rewinds, metrics)) {
+    // Under the old rules, the steps of one family bear on the cuts of all.
+    const isSame = (one: Rewind, at: number): boolean => one === before[at] && one.rule !== 'legacy'
+    const only = rewinds.length === before.length && rewinds.every(isSame) ? logged : undefined
+    if (only === undefined) this.advancedRoles.delete(role)
+    const among = (): Set<Family> => only ? new Set(only.flatMap(([shape]) => shape.families)) : metrics.families
+    for (const { metrics: globs } of rewinds)
+      if (globs !== null) splitBy(metrics, among(), role, globMatcher(globs))
+    for (const [family, cuts] of cutsOf(role, this.launches.of({ name: role }), rewinds, metrics, among())) {
       const from = firstChange(family, family.cuts, cuts)
       family.cuts = cuts
       if (from < Infinity) rewound(family, from)
@@ -366,8 +377,8 @@ function needsNote(rewind: Rewind): boolean {
 }
 
 /** Afterwards, all metrics of a family match, or none does. */
-function splitBy(metrics: Metrics, role: string, matches: (name: string) => boolean): void {
-  for (const family of [...metrics.families].filter((one) => one.role === role)) {
+function splitBy(metrics: Metrics, among: Set<Family>, role: string, matches: (name: string) => boolean): void {
+  for (const family of [...among].filter((one) => one.role === role)) {
     const part = family.metrics.filter(({ name }) => matches(name))
     if (part.length > 0) metrics.split(family, part)
   }
