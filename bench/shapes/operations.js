@@ -1,11 +1,10 @@
 /** Runs a job of job.py, and reads its run. Each operation checks its result, and returns its cost. */
-import { readdirSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { benchPath, importDist, RANKZERO, readStatus } from '../kit.js'
 import { PYTHON, until } from '../long/workspace.js'
 
-const { openDerived } = await importDist('derived/index.js')
-const { openToRead } = await importDist('query/index.js')
+const { openLedger } = await importDist('ledger/index.js')
 const { decodeSeries, LINE } = await importDist('ui/model/core-frame.js')
 
 /** The share of a launch's steps that the next one logs again. */
@@ -83,10 +82,12 @@ export class Run {
   }
 
   #isIndexed() {
-    const ledger = openToRead(join(this.parent, this.id))
+    const [manifest, path] = ['derived/manifest.json', 'ledger.sqlite'].map((name) => join(this.parent, this.id, name))
+    if (!existsSync(manifest)) return false
+    const ledger = openLedger(path)
     try {
-      const covered = openDerived(ledger)?.manifest.pos ?? 0
-      return ledger.entries(covered + 1).every(({ type }) => type !== 'batch')
+      const { pos } = JSON.parse(readFileSync(manifest, 'utf8'))
+      return [...ledger.entries(pos + 1)].every(({ type }) => type !== 'batch')
     } finally {
       ledger.close()
     }

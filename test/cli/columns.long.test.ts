@@ -20,6 +20,7 @@ interface Head extends Partial<Record<'nulls' | 'bool' | 'same', true>> {
   type: string
   values?: string[]
   bytes?: number
+  like?: number
 }
 interface Frame { length: number; columns: Head[]; json?: unknown; end?: true }
 
@@ -42,15 +43,18 @@ function read(...options: string[]): { tables: Record<string, unknown[]>[]; last
     }
     if (last.json !== undefined) json = last.json
     if (last.columns === undefined) continue
-    tables.push(Object.fromEntries(last.columns.map((head) => [head.name, cellsOf(head, last.length, take)])))
+    const buffers: Buffer[] = []
+    const cells = last.columns.map((head) => [head.name, cellsOf(head, last.length, take, buffers)] as const)
+    tables.push(Object.fromEntries(cells))
   }
   return { tables, last, json }
 }
 
-function cellsOf(head: Head, length: number, take: (bytes: number) => Buffer): unknown[] {
-  if (head.type === 'utf8') return JSON.parse(take(head.bytes!).toString()) as string[]
+function cellsOf(head: Head, length: number, take: (bytes: number) => Buffer, buffers: Buffer[]): unknown[] {
   const size = head.type === 'f64' ? 8 : 4
-  const bytes = take(head.same === true ? size : length * size)
+  const bytes = buffers[head.like ?? -1] ?? take(head.bytes ?? (head.same === true ? size : length * size))
+  buffers.push(bytes)
+  if (head.type === 'utf8') return JSON.parse(bytes.toString()) as string[]
   const numbers = Array.from({ length }, (_, i) =>
     size === 8 ? bytes.readDoubleLE(8 * i % bytes.length) : bytes.readInt32LE(4 * i % bytes.length))
   if (head.type === 'dict') return numbers.map((place) => place < 0 ? null : head.values![place])

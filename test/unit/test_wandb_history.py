@@ -25,7 +25,7 @@ def frame_of(records, names):
         if TYPES[name] == "dict":
             cells = [-1 if cell is None else texts.index(cell) for cell in cells]
         numbers = array("d" if TYPES[name] == "f64" else "i", cells)
-        columns.append(Sent(memoryview(numbers).cast("B"), texts))
+        columns.append(Sent(numbers.tobytes(), texts))
     described = [{"name": name, "type": TYPES[name]} for name in names]
     return frames.Frame({"length": len(records), "columns": described}, columns)
 

@@ -14,6 +14,7 @@
  * | `utf8` | a JSON array of N texts, of `"bytes"` bytes                  |
  *
  * `"same": true`: all N numbers are equal, and the buffer has one of them.
+ * `"like": I`: there is no buffer, since that of column I has the same bytes. With one rank, most statistics do.
  * `"nulls": true`: a second buffer follows, N bytes, where 1 is null. Numbers are little-endian. A frame
  * `{"json": …}` has no buffers; the last frame is `{"end": true}`: a stream without it was cut off.
  * With `"stays": true`, the process waits for another request (columns-loop.ts).
@@ -26,14 +27,14 @@ const PADDING = new Uint8Array(8)
 /** Parts to be written in order. They are views into the table: it stays as it is until they are written. */
 export function tableFrame({ length, columns }: Table): Uint8Array[] {
   const buffers: Uint8Array[] = []
-  const heads = columns.map((column) => headOf(column, buffers))
+  const heads = columns.map((column, at) => headOf(column, buffers, columns.slice(0, at)))
   return [headerOf({ length, columns: heads }), ...buffers.flatMap(padded)]
 }
 
 export const jsonFrame = (json: unknown): Uint8Array[] => [headerOf({ json })]
 export const endFrame = (stays = false): Uint8Array[] => [headerOf({ end: true, ...stays && { stays } })]
 
-function headOf(column: Column, buffers: Uint8Array[]): object {
+function headOf(column: Column, buffers: Uint8Array[], earlier: readonly Column[]): object {
   const { name } = column
   switch (column.type) {
     case 'text': {
@@ -47,7 +48,8 @@ function headOf(column: Column, buffers: Uint8Array[]): object {
       return { name, type: 'i32', bool: true, ...addNumbers(new Int32Array(column.data), buffers) }
     default: {
       const { type, data, nulls } = column
-      const head = { name, type, ...addNumbers(data, buffers) }
+      const like = earlier.findIndex((one) => one.type === type && bytesOf(one.data).equals(bytesOf(data)))
+      const head = { name, type, ...like < 0 ? addNumbers(data, buffers) : { like } }
       if (nulls === null) return head
       buffers.push(nulls)
       return { ...head, nulls: true }
@@ -60,11 +62,14 @@ function headOf(column: Column, buffers: Uint8Array[]): object {
  */
 function addNumbers(numbers: Float64Array | Int32Array, buffers: Uint8Array[]): { same?: true } {
   const size = numbers.BYTES_PER_ELEMENT
-  const bytes = Buffer.from(numbers.buffer, numbers.byteOffset, numbers.byteLength)
+  const bytes = bytesOf(numbers)
   const isSame = numbers.length > 1 && bytes.subarray(size).equals(bytes.subarray(0, -size))
   buffers.push(isSame ? bytes.subarray(0, size) : bytes)
   return isSame ? { same: true } : {}
 }
+
+const bytesOf = ({ buffer, byteOffset, byteLength }: Float64Array | Int32Array): Buffer =>
+  Buffer.from(buffer, byteOffset, byteLength)
 
 function padded(bytes: Uint8Array): Uint8Array[] {
   const rest = bytes.length % 8

@@ -13,11 +13,13 @@ from typing import Any, NamedTuple
 class Sent(NamedTuple):
     """What one frame has of a column."""
 
-    data: memoryview
+    data: bytes
     values: Sequence[str] = ()
     """Of type `dict`: what the codes stand for; -1 is null."""
-    nulls: memoryview | None = None
+    nulls: bytes | None = None
     """A byte per row, 1: null."""
+    repeats: int = 1
+    """How many times `data` follows itself. If more than once, it is one number."""
 
 
 class Column:
@@ -36,6 +38,8 @@ class Column:
         self.nulls: bytearray | None = None
         """A byte per row, 1: null; None: there are none."""
         self._data = bytearray()
+        self._parts: list[tuple[bytes, int]] = []
+        """What follows `_data`, with its repeats. A data frame needs its own copy, so none is made here."""
         self._texts: list[str | None] = []
         self._codes: dict[str, int] = {}
         self._list: list[Any] | None = None
@@ -43,27 +47,40 @@ class Column:
     def add(self, sent: Sent, before: int, rows: int) -> None:
         """`before`: rows that it has; `rows`: those that are added."""
         if self.type == "utf8":
-            self._texts += json.loads(bytes(sent.data))
+            self._texts += json.loads(sent.data)
             return
-        self._data += self._recoded(sent) if self.type == "dict" else sent.data
+        self._parts.append((self._recoded(sent) if self.type == "dict" else sent.data, sent.repeats))
         if self.nulls is None and sent.nulls is not None:
             self.nulls = bytearray(before)
         if self.nulls is not None:
             self.nulls += bytes(rows) if sent.nulls is None else sent.nulls
 
-    def _recoded(self, sent: Sent) -> memoryview:
+    def _recoded(self, sent: Sent) -> bytes:
         codes = [self._codes.setdefault(value, len(self._codes)) for value in sent.values]
         self.values = list(self._codes)
         if codes == list(range(len(codes))):
             return sent.data
         # The code of null takes the last one.
-        return memoryview(array("i", map([*codes, -1].__getitem__, sent.data.cast("i")))).cast("B")
+        return array("i", map([*codes, -1].__getitem__, memoryview(sent.data).cast("i"))).tobytes()
 
     @property
     def numbers(self) -> Any:
         """Or codes; read only."""
+        if self._parts:
+            self._data = bytearray().join([self._data, *(data * repeats for data, repeats in self._parts)])
+            self._parts = []
         memory = memoryview(self._data).toreadonly()
         return memory.cast("d") if self.type == "f64" else memory.cast("i")
+
+    def to_numpy(self, numpy: Any, dtype: str | None = None) -> Any:
+        """A new array of its numbers or codes, of the given type or of their own."""
+        own = numpy.dtype("d" if self.type == "f64" else "i")
+        parts = [(numpy.frombuffer(data, own), repeats) for data, repeats in [(self._data, 1), *self._parts]]
+        numbers, at = numpy.empty(sum(len(part) * repeats for part, repeats in parts), dtype or own), 0
+        for part, repeats in parts:
+            numbers[at:at + len(part) * repeats] = part
+            at += len(part) * repeats
+        return numbers
 
     def list(self) -> list[Any]:
         """One value per row; made once."""

@@ -19,13 +19,13 @@ def to_pandas(columns: list[Column]) -> Any:
             return pandas.Series(column.list(), dtype=dtype if _fits_int64(column) else object)
         if column.type == "dict":
             # The code of null, -1, takes the last one.
-            return pandas.Series([*column.values, None], dtype=str).array.take(column.numbers)
+            return pandas.Series([*column.values, None], dtype=str).array.take(column.to_numpy(numpy))
         numbers = _typed(numpy, column)
         if column.nulls is None or column.type == "f64":
             return numbers
-        return pandas.arrays.IntegerArray(numbers, numpy.frombuffer(column.nulls, "?"))
+        return pandas.arrays.IntegerArray(numbers, numpy.frombuffer(column.nulls, "?").copy())
 
-    return pandas.DataFrame({column.name: content(column) for column in columns})
+    return pandas.DataFrame({column.name: content(column) for column in columns}, copy=False)
 
 
 def to_polars(columns: list[Column]) -> Any:
@@ -60,8 +60,7 @@ def _fits_int64(column: Column) -> bool:
 
 
 def _typed(numpy: Any, column: Column) -> Any:
-    numbers = numpy.asarray(column.numbers)
-    return numbers.astype("i8") if column.is_whole else numbers.astype("?") if column.is_bool else numbers
+    return column.to_numpy(numpy, "i8" if column.is_whole else "?" if column.is_bool else None)
 
 
 def library(name: str) -> Any:

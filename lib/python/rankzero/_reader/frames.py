@@ -54,7 +54,7 @@ def ask_packed(arguments: list[str]) -> tuple[Any, bytes]:
     value, parts = None, []
     for header, columns in _ask(arguments):
         value = header.get("json", value)
-        parts += [bytes(column.data) for column in columns]
+        parts += [column.data * column.repeats for column in columns]
     return value, b"".join(parts)
 
 
@@ -146,7 +146,7 @@ def judge(argv: list[str], status: int, is_whole: bool, said: str) -> None:
 
 
 def _frames(stream: ReaderProcess) -> Generator[Frame, None, Any]:
-    """Returns the last header. A frame is good until the next is asked for, since they share their memory.
+    """Returns the last header.
 
     Raises EOFError when the stream ends before, ValueError when it has something else.
     """
@@ -163,23 +163,24 @@ def _frames(stream: ReaderProcess) -> Generator[Frame, None, Any]:
         if whole > len(memory):
             memory = memoryview(bytearray(whole))
         body = _read(stream, memory[:whole])
-        yield Frame(header, list(_sent(body, columns, sizes, rows)))
+        yield Frame(header, _sent(body, columns, sizes, rows))
 
 
-def _sent(body: memoryview, columns: list[dict[str, Any]], sizes: list[int], rows: int) -> Iterator[Sent]:
+def _sent(body: memoryview, columns: list[dict[str, Any]], sizes: list[int], rows: int) -> list[Sent]:
     at = 0
+    found: list[Sent] = []
     for column, size in zip(columns, sizes):
-        data = body[at:at + size]
-        if column.get("same"):
-            data = memoryview(bytes(data) * rows)
+        own = Sent(bytes(body[at:at + size]), repeats=rows if column.get("same") else 1)
         at += _padded(size)
-        has_nulls = _nulls_of(column, rows) > 0
-        yield Sent(data, column.get("values", ()), body[at:at + rows] if has_nulls else None)
+        nulls = bytes(body[at:at + rows]) if _nulls_of(column, rows) else None
         at += _padded(_nulls_of(column, rows))
+        numbers = found[column["like"]] if "like" in column else own
+        found.append(Sent(numbers.data, column.get("values", ()), nulls, numbers.repeats))
+    return found
 
 
 def _size_of(column: dict[str, Any], rows: int) -> int:
-    count = 1 if column.get("same") else rows
+    count = 0 if "like" in column else 1 if column.get("same") else rows
     size: int = column["bytes"] if column["type"] == "utf8" else count * ROW_BYTES[column["type"]]
     return size
 
