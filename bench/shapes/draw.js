@@ -35,7 +35,10 @@ const CHOICES = {
 
 export function drawJob(seed) {
   const bytes = createHash('sha256').update(String(seed)).digest()
-  const drawn = Object.entries(CHOICES).map(([key, choices], at) => [key, choices[bytes[at] % choices.length]])
+  const drawn = Object.entries(CHOICES).map(([key, choices], at) => [
+    key,
+    choices[bytes[at] % choices.length],
+  ])
   const job = Object.fromEntries(drawn)
   return { ...job, calls: Math.min(job.calls, job.width + 1) }
 }

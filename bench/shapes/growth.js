@@ -2,7 +2,7 @@
  * node bench/shapes/growth.js FIRST_SEED COUNT [--least RATIO]: finds jobs that cost more than their points.
  *
  * Each seed gives a job, which runs at two sizes through logging, a resume, an export and a chart. The costs
- * of an empty job with its ranks and restarts are subtracted. It exits with 1 if a job fails, or grows too fast.
+ * of an empty job with its ranks and restarts are subtracted. It exits with 1 if a job grows too fast.
  */
 import { parseArgs } from 'node:util'
 import { Workspace } from '../long/workspace.js'
@@ -25,7 +25,7 @@ const costsOf = (job, steps) =>
 
 /** The job at a size at which it takes `least` times the CPU of the empty one, or more. */
 async function smallerOf(job, empty, least) {
-  for (let steps = Math.ceil(FIRST_POINTS / job.ranks / (job.width + 1)); ; ) {
+  for (let steps = Math.ceil(FIRST_POINTS / job.ranks / (job.width + 1)); ;) {
     const costs = await costsOf(job, steps)
     if (costs.cpu >= least * empty.cpu) return costs
     const missing = ((least - 1) * empty.cpu) / Math.max(costs.cpu - empty.cpu, empty.cpu / 20)
@@ -64,5 +64,7 @@ for (let seed = first; seed < first + count; seed++) {
   console.log(`${isGood ? 'ok ' : 'BAD'} ${seed}: ${describeJob(job)}\n    ${text}`)
   bad += Number(!isGood)
 }
-console.log(`${bad} of ${count} jobs failed, or took over ${GROWTH_MAX} times as much for ${FACTOR} times the points`)
+console.log(
+  `${bad} of ${count} jobs failed, or took over ${GROWTH_MAX} times as much for ${FACTOR} times the points`,
+)
 process.exitCode = Number(bad > 0)

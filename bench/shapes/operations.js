@@ -11,7 +11,12 @@ const { decodeSeries, LINE } = await importDist('ui/model/core-frame.js')
 const REPEATED = 0.1
 const PARTIAL_MS = 250
 
-export const trainerOf = (job, first, end) => [benchPath('shapes/job.py'), JSON.stringify(job), `${first}`, `${end}`]
+export const trainerOf = (job, first, end) => [
+  benchPath('shapes/job.py'),
+  JSON.stringify(job),
+  `${first}`,
+  `${end}`,
+]
 
 export const totalOf = (costs) => ({
   cpu: costs.reduce((sum, { cpu }) => sum + cpu, 0),
@@ -82,7 +87,9 @@ export class Run {
   }
 
   #isIndexed() {
-    const [manifest, path] = ['derived/manifest.json', 'ledger.sqlite'].map((name) => join(this.parent, this.id, name))
+    const [manifest, path] = ['derived/manifest.json', 'ledger.sqlite'].map((name) =>
+      join(this.parent, this.id, name),
+    )
     if (!existsSync(manifest)) return false
     const ledger = openLedger(path)
     try {

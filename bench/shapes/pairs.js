@@ -15,7 +15,12 @@ const PAIRS = {
   classes: { steps: 3000, both: { ranks: 2 }, odd: { variety: 'classes' }, target: 1.5 },
   memory: { steps: 3000, both: { ranks: 2 }, odd: { variety: 'classes' }, measure: 'memory' },
   stepless: { steps: 3000, both: { ranks: 2, stride: 0 }, odd: { variety: 'classes' }, target: 1.5 },
-  'new-name': { steps: 3000, both: { width: 1, variety: 'new name' }, plain: { tracker: 'wandb' }, target: 1 },
+  'new-name': {
+    steps: 3000,
+    both: { width: 1, variety: 'new name' },
+    plain: { tracker: 'wandb' },
+    target: 1,
+  },
   calls: { steps: 1000, both: { width: 199 }, odd: { calls: 200 }, target: 1.5 },
   rate: { steps: 50_000, both: { ranks: 2 }, odd: { define: { rate: true } }, target: 1.2 },
   nested: { steps: 50_000, both: { ranks: 2 }, odd: { isNested: true }, measure: 'caller', target: 5 },
@@ -24,9 +29,21 @@ const UNITS = { cpu: 'CPU s', memory: 'MB', caller: 's in log()' }
 
 async function costOf(space, job, steps) {
   if (job.tracker === 'wandb') {
-    const settings = ['WANDB_MODE=offline', 'WANDB_ERROR_REPORTING=false', `WANDB_DIR=${space.newDirectory()}`]
+    const settings = [
+      'WANDB_MODE=offline',
+      'WANDB_ERROR_REPORTING=false',
+      `WANDB_DIR=${space.newDirectory()}`,
+    ]
     // Its client calls out even when it is offline.
-    const isolated = ['unshare', '--map-root-user', '--net', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh']
+    const isolated = [
+      'unshare',
+      '--map-root-user',
+      '--net',
+      'sh',
+      '-c',
+      'ip link set lo up && exec "$@"',
+      'sh',
+    ]
     return space.measure([...isolated, 'env', ...settings, BENCH_PYTHON, ...trainerOf(job, 0, steps)])
   }
   const run = new Run(space, job, steps)

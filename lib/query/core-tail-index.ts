@@ -62,7 +62,9 @@ export class TailIndex {
   *places(from: number, collector: Collector): Generator<[first: number, last: number]> {
     const isWanted = ({ last, steps }: Block): boolean =>
       last >= from &&
-      steps.entries().some(([shape, range]) => (!shape || collector.wantsShape(shape)) && collector.overlaps(range))
+      steps
+        .entries()
+        .some(([shape, range]) => (!shape || collector.wantsShape(shape)) && collector.overlaps(range))
     // While the caller pauses, `add` may move batches into the last block.
     const [singles, end] = [[...this.#singles], this.#blocks.at(-1)?.last ?? 0]
     for (const block of this.#blocks) {

@@ -11,7 +11,9 @@ function played(variety: string, batches: number, hasClock: boolean): { cluster:
   for (const [rank, worker] of cluster.workers.entries()) {
     for (let batch = 0, step = 0; batch < batches; batch++) {
       const tick = hasClock ? batch + 1 : 0
-      const values = Object.fromEntries(VARIETIES[variety]!(random, batch).map((name) => [name, random.next()]))
+      const values = Object.fromEntries(
+        VARIETIES[variety]!(random, batch).map((name) => [name, random.next()]),
+      )
       if (rank === 0) steps.push(step)
       worker.call({ values, step: step++, tick })
       if (rank === 0 && batch % 100 === 99) worker.call({ values: { val: batch }, step: step++, tick })

@@ -116,7 +116,7 @@ print([(i, b - a) for i, (a, b) in enumerate(zip(counts(), counts())) if abs(b -
     .toBe('True (values=None, /, *more, step=None, weight=None, **odd) Logs one value per metric\n[]\n')
 })
 
-it('the C writer takes nested dicts, calls without a step and counted steps, in a job with several ranks', () => {
+it('the C writer takes nested dicts, calls without a step and counted steps, with several ranks', () => {
   const { stdout, stderr } = leave(`import rankzero
 from rankzero._logger.marks import CountedStep
 run = rankzero.init(rank=1, world_size=2)

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { Blocks, slotsOf, widthOf } from '../../lib/state/rows/blocks.ts'
 import { Metrics } from '../../lib/state/metrics.ts'
-import { HOLDER, type Block } from '../../lib/state/model.ts'
+import { HOLDER, type Block, type Shape } from '../../lib/state/model.ts'
 
-const shape = new Metrics().shape(['a', 'b'])
+const shape = new Metrics().shape(['a', 'b']) as Shape
 
 const holders = (block: Block): number[] => Array.from({ length: slotsOf(block) }, (_, slot) =>
   block.data[block.at + slot * widthOf(shape) + HOLDER]!)

@@ -89,7 +89,8 @@ describe.for(Object.entries(VARIETIES))('%s', ([, namesAt]) => {
     expect([...rows(whole.ledger)]).toEqual([...rows(single.ledger)])
     const pointsOf = ({ ledger }: Desk): object[] => [...points(ledger)].map((one) => ({ ...one, seq: 0 }))
     expect(pointsOf(whole)).toEqual(pointsOf(single))
-    const booksOf = ({ state }: Desk): number[][] => state.books().map((one) => [one.delivered, one.superseded])
+    const booksOf = ({ state }: Desk): number[][] =>
+      state.roster.list.map((member) => [member.unpack().delivered, member.unpack().superseded])
     expect(booksOf(whole)).toEqual(booksOf(single))
   })
 

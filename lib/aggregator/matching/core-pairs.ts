@@ -115,7 +115,9 @@ function neighborOf(kinds: readonly CallKind[], index: number): number {
   if (index === last.index) return last.place
   const isNext = index > last.index
   const near = kinds
-    .map(({ places }) => numberAt(places, isNext ? countBelow(places, last.place + 1) : countBelow(places, last.place) - 1))
+    .map(({ places }) =>
+      numberAt(places, isNext ? countBelow(places, last.place + 1) : countBelow(places, last.place) - 1),
+    )
     .filter((place) => !Number.isNaN(place))
   return near.length === 0 ? NaN : isNext ? least(near) : greatest(near)
 }

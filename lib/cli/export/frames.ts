@@ -14,7 +14,7 @@
  * | `utf8` | a JSON array of N texts, of `"bytes"` bytes                  |
  *
  * `"same": true`: all N numbers are equal, and the buffer has one of them.
- * `"like": I`: there is no buffer, since that of column I has the same bytes. With one rank, most statistics do.
+ * `"like": I`: there is no buffer, since that of column I has the same bytes, as statistics of one rank do.
  * `"nulls": true`: a second buffer follows, N bytes, where 1 is null. Numbers are little-endian. A frame
  * `{"json": …}` has no buffers; the last frame is `{"end": true}`: a stream without it was cut off.
  * With `"stays": true`, the process waits for another request (columns-loop.ts).

@@ -1,8 +1,8 @@
 /**
  * Interning of the key sets of log() calls. A shape is an ordered list of names; it maps to one layout of the
  * journal, or to several when it does not fit into one or when there are too many shapes already.
- * A new layout costs every process far more than a record, so a call with ever new sets of names is written in
- * parts, which recur. That needs a step: calls without one are matched between ranks as wholes.
+ * A new layout costs every process far more than a record, so a call with ever new sets of names is written
+ * in parts, which recur. That needs a step: calls without one are matched between ranks as wholes.
  */
 import { Buffer } from 'node:buffer'
 import { LAYOUT_NAMES_MAX, RECORD_BYTES_MAX } from '../../journal/limits.ts'

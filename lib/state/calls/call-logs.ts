@@ -106,7 +106,12 @@ export function kindOf(
   return kind
 }
 
-function kindWith(all: CallLogs, log: CallLog, list: readonly string[], call: ValuesCall | PayloadCall): CallKind | null {
+function kindWith(
+  all: CallLogs,
+  log: CallLog,
+  list: readonly string[],
+  call: ValuesCall | PayloadCall,
+): CallKind | null {
   const isPayload = call.type === 'payload'
   const key = JSON.stringify(list.toSorted())
   const names = all.nameSets.get(key) ?? new Set(list)
@@ -118,7 +123,8 @@ function kindWith(all: CallLogs, log: CallLog, list: readonly string[], call: Va
   const variants = core === undefined ? 0 : log.kinds.filter((kind) => includes(kind.names, core)).length
   if (variants > OPTIONAL_KINDS_MAX) return closest ?? null
   const ofValues = log.kinds.length - log.payloadKinds
-  const varying = isPayload || ofValues < VARYING_SETS ? null : varyingCallOf(log.varying, valuesOf(call, list))
+  const varying =
+    isPayload || ofValues < VARYING_SETS ? null : varyingCallOf(log.varying, valuesOf(call, list))
   if (varying) return (varying.kind ??= addKind(log, new Set([...varying.names, OTHER_NAMES])))
   if (!isPayload && ofValues >= CALL_KINDS_MAX) return closest ?? null
   all.nameSets.set(key, names)

@@ -159,7 +159,7 @@ export class Timeline {
   /**
    * After the role's cuts, the order of its launches or its steps have changed.
    *
-   * @param logged All that is new. Without it, a script that keeps logging new names would take quadratic time.
+   * @param logged All that is new. Without it, ever new names would take quadratic time.
    */
   renew(role: string, { metrics, rewound }: Surroundings, logged?: readonly ShapedGroup[]): void {
     const before = this.inForce.get(role)
@@ -170,7 +170,8 @@ export class Timeline {
     const isSame = (one: Rewind, at: number): boolean => one === before[at] && one.rule !== 'legacy'
     const only = rewinds.length === before.length && rewinds.every(isSame) ? logged : undefined
     if (only === undefined) this.advancedRoles.delete(role)
-    const among = (): Set<Family> => only ? new Set(only.flatMap(([shape]) => shape.families)) : metrics.families
+    const among = (): Set<Family> =>
+      only ? new Set(only.flatMap(([shape]) => shape.families)) : metrics.families
     for (const { metrics: globs } of rewinds)
       if (globs !== null) splitBy(metrics, among(), role, globMatcher(globs))
     for (const [family, cuts] of cutsOf(role, this.launches.of({ name: role }), rewinds, metrics, among())) {
@@ -377,7 +378,12 @@ function needsNote(rewind: Rewind): boolean {
 }
 
 /** Afterwards, all metrics of a family match, or none does. */
-function splitBy(metrics: Metrics, among: Set<Family>, role: string, matches: (name: string) => boolean): void {
+function splitBy(
+  metrics: Metrics,
+  among: Set<Family>,
+  role: string,
+  matches: (name: string) => boolean,
+): void {
   for (const family of [...among].filter((one) => one.role === role)) {
     const part = family.metrics.filter(({ name }) => matches(name))
     if (part.length > 0) metrics.split(family, part)
