@@ -12,7 +12,7 @@ import { Run, totalOf } from './operations.js'
 const OPERATIONS = ['log', 'resume', 'export', 'chart']
 const [FACTOR, GROWTH_MAX] = [10, 12]
 /** Points of the first try at the smaller size. */
-const FIRST_POINTS = 10_000
+const FIRST_POINTS = 20_000
 /** Memory that a heap may gain by chance (MB), and that counts as the least of the smaller job. */
 const MEMORY_NOISE = 20
 

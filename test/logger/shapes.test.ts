@@ -32,13 +32,16 @@ describe('shapes', () => {
 
   it.each(Object.entries(VARIETIES))('of calls with a step reuse their layouts: %s', (_, namesAt) => {
     const [{ shapes, defined }, random] = [shapesOf({ names: 1e6, layouts: 1e6 }), new Random(1, 0)]
-    for (let step = 0; step < 1000; step++) {
-      const names = namesAt(random, step)
+    const calls = Array.from({ length: 1000 }, (_, step) => namesAt(random, step))
+    const sets = new Map(calls.map((one) => [one.join(), one]))
+    for (const names of sets.values()) {
       const { layouts, spans } = shapes.of(names, true)
       expect(layouts.flatMap((layout) => layout.names)).toEqual(names)
       expect(spans.reduce((sum, { size }) => sum + size, 0)).toBe(names.length)
     }
     expect(defined.filter(({ names }) => names.includes('loss')).length).toBeLessThanOrEqual(33)
+    const again = [1, 2].map(() => shapes.of(['loss', 'again'], true).layouts.length)
+    expect(again).toEqual([2, 1])
     expect(shapes.of(['loss', 'without a step']).layouts).toHaveLength(1)
   })
 

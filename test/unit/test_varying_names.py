@@ -6,6 +6,7 @@ import rankzero
 from rankzero._base.format import Kind
 
 from .support import ClientTest
+from .test_device_weights import Later
 
 NAMES = [f"acc/{at}" for at in range(12)]
 VARIETIES = {
@@ -20,8 +21,8 @@ class VaryingNames(ClientTest):
         run, pick, calls = rankzero.init(), random.Random(1), {}
         run.define("*/acc/3", best="max")
         for variety, names_of in VARIETIES.items():
-            for _ in range(150):
-                values = calls[len(calls)] = {f"{variety}/{name}": pick.random() for name in names_of(pick)}
+            for names in dict.fromkeys(tuple(names_of(pick)) for _ in range(150)):
+                values = calls[len(calls)] = {f"{variety}/{name}": pick.random() for name in names}
                 run.log(values, step=len(calls) - 1)
         stored = {}
         for step, values in self.journal().logged:
@@ -34,6 +35,14 @@ class VaryingNames(ClientTest):
         self.assertEqual(dict(run.summary), last)
         best = max(values.get("classes/acc/3", 0) for values in calls.values())
         self.assertEqual(run.summary.best["classes/acc/3"], best)
+
+    def test_a_set_that_recurs_is_written_whole(self):
+        run = rankzero.init()
+        for step, task in enumerate([*range(30), 29]):
+            run.log({"loss": Later(1), f"task/{task}": 2}, step=step)
+        run.summary.get("loss")
+        parts = [(29, {"loss": 1}), (29, {"task/29": 2})]
+        self.assertEqual(self.journal().logged[-3:], [*parts, (30, {"loss": 1, "task/29": 2})])
 
     def test_a_call_without_a_step_stays_whole_and_follows_the_parts(self):
         run = rankzero.init()

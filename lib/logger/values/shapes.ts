@@ -5,8 +5,9 @@
  * in parts, which recur. That needs a step: calls without one are matched between ranks as wholes.
  */
 import { Buffer } from 'node:buffer'
+import { crc32 } from '../../base/crc32.ts'
 import { LAYOUT_NAMES_MAX, RECORD_BYTES_MAX } from '../../journal/limits.ts'
-import { LAYOUTS_MAX, NAME_LAYOUTS_MAX, NAMES_MAX } from '../limits.ts'
+import { LAYOUTS_MAX, NAME_LAYOUTS_MAX, NAMES_MAX, RECENT_SETS_MAX } from '../limits.ts'
 import type { Best } from '../../record/index.ts'
 import { Steps, type Span } from '../steps.ts'
 import { Bests, type Tracked } from '../summary.ts'
@@ -44,6 +45,8 @@ export class Shapes {
   /** Those whose `best` follows the current definitions. */
   readonly #resolved: Shape[] = []
   #names = new Set<string>()
+  /** The checksums of the sets of names that were last written in parts. */
+  readonly #recent = new Set<number>()
   #nextId = 1
   /** Names in all layouts, with repetition: what the shapes cost in memory. */
   #held = 0
@@ -69,7 +72,8 @@ export class Shapes {
     const key = keyOf(names)
     const known = this.#shapes.get(key)
     if (known !== undefined) return known
-    if (hasStep && names.length > 1 && this.steps.mostCalls(names) >= NAME_LAYOUTS_MAX) {
+    const isCrowded = names.length > 1 && this.steps.mostCalls(names) >= NAME_LAYOUTS_MAX
+    if (hasStep && isCrowded && !this.#recurs(key)) {
       return this.#forOneCall(names, this.steps.runsOf(names).flatMap((run) => this.#layoutsOfRun(...run)))
     }
     if (this.#nextId > this.#max.layouts || this.#held + names.length > this.#max.names) {
@@ -95,6 +99,14 @@ export class Shapes {
   takeBests(shape: Shape, values: ArrayLike<number>, from: number, step: number): void {
     if (shape.best === UNRESOLVED) this.#resolve(shape)
     this.bests.take(shape.best ?? [], values, from, step)
+  }
+
+  #recurs(key: string): boolean {
+    const checksum = crc32(Buffer.from(key))
+    if (this.#recent.has(checksum)) return true
+    if (this.#recent.size >= RECENT_SETS_MAX) this.#recent.clear()
+    this.#recent.add(checksum)
+    return false
   }
 
   #forOneCall(names: readonly string[], layouts: readonly Layout[]): Shape {

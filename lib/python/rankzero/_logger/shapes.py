@@ -8,7 +8,7 @@ are matched between ranks as wholes.
 from typing import Any, Callable, Dict, List, Optional, Sequence, Set, Tuple
 
 from .._base.limits import (
-    LAYOUT_NAMES_MAX, LAYOUTS_MAX, NAME_LAYOUTS_MAX, NAMES_MAX, RECORD_BYTES_MAX, STEP_MAX,
+    LAYOUT_NAMES_MAX, LAYOUTS_MAX, NAME_LAYOUTS_MAX, NAMES_MAX, RECENT_SETS_MAX, RECORD_BYTES_MAX, STEP_MAX,
 )
 from .._base.values import split_names
 from .._journal.layouts import Layout
@@ -54,6 +54,8 @@ class Shapes:
         """Those whose `best` follows the current definitions."""
         self._singles: Dict[str, Layout] = {}
         self._names: Set[str] = set()
+        self._recent: Set[int] = set()
+        """The hashes of the sets of names that were last written in parts."""
         self.steps = Steps()
         self.bests = Bests()
         self._next_id = 1
@@ -97,8 +99,11 @@ class Shapes:
 
     def _in_parts(self, names: Tuple[str, ...]) -> Optional[Shape]:
         """For one call: a layout for each run of names that always came together. None if none is needed."""
-        if len(names) == 1 or self.steps.most_calls(names) < NAME_LAYOUTS_MAX:
+        if len(names) == 1 or self.steps.most_calls(names) < NAME_LAYOUTS_MAX or hash(names) in self._recent:
             return None
+        if len(self._recent) >= RECENT_SETS_MAX:
+            self._recent.clear()
+        self._recent.add(hash(names))
         layouts: List[Layout] = []
         for part, calls in self.steps.runs_of(names):
             known = self.find(part)

@@ -276,7 +276,7 @@ class WorkerRun(Run, RunState):
             elif not self._pending.may_overtake(names):
                 waits = True
         if waits:
-            self._pending.hold(Call(list(names), list(numbers), step, weight, mark))
+            self._pending.hold(Call(list(names), shape, list(numbers), step, weight, mark))
         else:
             self._pending.write(shape, numbers, step, weight, mark)
 

@@ -37,9 +37,8 @@ class Column:
         self.values: list[str] = []
         self.nulls: bytearray | None = None
         """A byte per row, 1: null; None: there are none."""
-        self._data = bytearray()
         self._parts: list[tuple[bytes, int]] = []
-        """What follows `_data`, with its repeats. A data frame needs its own copy, so none is made here."""
+        """Its bytes, with their repeats. A data frame needs its own copy, so none is made here."""
         self._texts: list[str | None] = []
         self._codes: dict[str, int] = {}
         self._list: list[Any] | None = None
@@ -66,16 +65,15 @@ class Column:
     @property
     def numbers(self) -> Any:
         """Or codes; read only."""
-        if self._parts:
-            self._data = bytearray().join([self._data, *(data * repeats for data, repeats in self._parts)])
-            self._parts = []
-        memory = memoryview(self._data).toreadonly()
+        data = b"".join(part * repeats for part, repeats in self._parts)
+        self._parts = [(data, 1)]
+        memory = memoryview(data)
         return memory.cast("d") if self.type == "f64" else memory.cast("i")
 
     def to_numpy(self, numpy: Any, dtype: str | None = None) -> Any:
         """A new array of its numbers or codes, of the given type or of their own."""
         own = numpy.dtype("d" if self.type == "f64" else "i")
-        parts = [(numpy.frombuffer(data, own), repeats) for data, repeats in [(self._data, 1), *self._parts]]
+        parts = [(numpy.frombuffer(data, own), repeats) for data, repeats in self._parts]
         numbers, at = numpy.empty(sum(len(part) * repeats for part, repeats in parts), dtype or own), 0
         for part, repeats in parts:
             numbers[at:at + len(part) * repeats] = part

@@ -19,7 +19,7 @@ class LoggedColumn(Column):
         if type != "text":
             convert = int if self.is_exact else float
             cells = [None if cell is None else convert(cell) for cell in cells]
-            self._data += array("d", [nan if cell is None else cell for cell in cells]).tobytes()
+            self._parts = [(array("d", [nan if cell is None else cell for cell in cells]).tobytes(), 1)]
             if None in cells:
                 self.nulls = bytearray(cell is None for cell in cells)
         self._cells = cells
