@@ -259,14 +259,23 @@ export class Collector {
 
   /** Twice the room while that is allowed; else the upper half of the steps goes. */
   private makeRoom(records: Records): void {
-    const more = bytesOf(records)
-    if (this.bytes + more > this.bytesMax && this.cut() && records.n < records.steps.length) return
-    this.bytes += more
-    records.steps = longer(records.steps)
-    records.seqs = longer(records.seqs)
-    records.times = longer(records.times)
-    if (records.weights !== null) records.weights = longer(records.weights)
-    records.columns = records.columns.map((column) => (column === null ? null : longer(column)))
+    if (this.bytes + bytesOf(records) > this.bytesMax && this.cut()) return
+    this.resize(records, 2 * records.steps.length)
+  }
+
+  private resize(records: Records, size: number): void {
+    const resized = (array: Float64Array): Float64Array => {
+      const other = new Float64Array(size)
+      other.set(array.subarray(0, records.n))
+      return other
+    }
+    this.bytes -= bytesOf(records)
+    records.steps = resized(records.steps)
+    records.seqs = resized(records.seqs)
+    records.times = resized(records.times)
+    records.weights &&= resized(records.weights)
+    records.columns = records.columns.map((column) => column && resized(column))
+    this.bytes += bytesOf(records)
   }
 
   /** False when all are of one step, which cannot be halved. */
@@ -282,7 +291,11 @@ export class Collector {
     const bound = steps.subarray(steps.length >> 1).find((step) => step > steps[0]!)
     if (bound === undefined) return false
     this.upTo = bound
-    for (const one of all) keepBelow(one, bound)
+    for (const one of all) {
+      keepBelow(one, bound)
+      // If the room stayed taken, each shape that comes later would halve the steps again.
+      this.resize(one, one.n + 1)
+    }
     return true
   }
 
@@ -311,12 +324,6 @@ const weightsOf = (records: Records): Float64Array =>
 
 function bytesOf({ steps, columns }: Records): number {
   return steps.length * (RECORD_BYTES + VALUE_BYTES * columns.filter((column) => column !== null).length)
-}
-
-function longer(array: Float64Array): Float64Array {
-  const twice = new Float64Array(2 * array.length)
-  twice.set(array)
-  return twice
 }
 
 function keepBelow(records: Records, bound: number): void {

@@ -85,8 +85,9 @@ export class Metrics {
     if (fresh.metrics.length > 0) this.families.add(fresh)
     const touched = Map.groupBy(new Set(metrics), ({ family }) => family)
     const families = Array.from(touched, ([family, part]) => this.split(family, part))
-    // Splitting one family gains nothing, unless its names keep coming in other orders or numbers.
-    const most = metrics.length === 1 ? Infinity : (families.length === 1 ? 2 : 1) * FAMILY_SHAPES_MAX
+    // Splitting gains nothing for a family in its own order, unless it keeps losing metrics.
+    const isFamily = families.length === 1 && metrics.every((one, at) => one === one.family.metrics[at])
+    const most = metrics.length === 1 ? Infinity : (isFamily ? 2 : 1) * FAMILY_SHAPES_MAX
     const isCrowded = families.some(({ shapes }) => shapes.length >= most)
     const shape = isCrowded ? this.splitShape(metrics, families) : this.addShape(metrics, families, false)
     byNames.set(key, shape)

@@ -109,6 +109,11 @@ describe.for(Object.entries(VARIETIES))('%s', ([, namesAt]) => {
   })
 })
 
+test('names that only change their order stay one family', () => {
+  const { state } = played({ namesAt: VARIETIES['shuffled']!, steps: 30, batchSteps: 8 })
+  expect(state.inside().metrics.families.size).toBe(1)
+})
+
 test('a new name after a rewind gets its cut without a visit of the other metrics', () => {
   const cuts = (steps: number): number => {
     const [desk, seen] = [new Desk(), new Set<unknown>()]

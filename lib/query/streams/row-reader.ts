@@ -150,39 +150,46 @@ function* readAmended(
 ): Generator<Read> {
   const { members, metrics } = state.inside()
   const known = { members, pos: state.pos }
-  for (let at = 0; at < groups.length;) {
-    const wanted = groups[at]!.metrics
-    if (groups[at]!.isRewind === true) {
-      const { step, first: before } = groups[at++]!
-      for (const one of wanted) {
-        onRewind({ metric: one.name, role: one.role, series: seriesOf(metrics, one), step, before })
-      }
+  // Each reading visits all entries since the last segment, so the families share one if memory allows.
+  for (let [at, most] = [0, groups.length]; at < groups.length;) {
+    const ofOneFamily = endOfAscent(groups, at)
+    const end = Math.max(ofOneFamily, Math.min(groups.length, at + most))
+    const read = groups.slice(at, end).filter(({ isRewind }) => isRewind !== true)
+    const wanted = [...new Set(read.map((group) => group.metrics))].flat()
+    const only = new Set(read.map(({ step }) => step))
+    const collector = new Collector(wanted, members, { bytesMax: EXPORT_BYTES_MAX, only })
+    if (read.length > 0) for (const _ of collect(ledger, known, collector)) yield 'busy'
+    if (collector.upTo < Infinity && end > ofOneFamily) {
+      most = Math.floor((end - at) / 2)
       continue
     }
-    const steps = new Set([groups[at]!.step])
-    let end = at + 1
-    const follows = (group?: Group): boolean =>
-      group?.metrics === wanted && group.isRewind !== true && group.step > groups[end - 1]!.step
-    while (follows(groups[end])) steps.add(groups[end++]!.step)
-    // What does not fit into memory takes several readings, by step.
-    for (let lowest = 0; at < end;) {
-      const collector = new Collector(wanted, members,
-        { from: lowest, bytesMax: EXPORT_BYTES_MAX, only: steps })
-      for (const _ of collect(ledger, known, collector)) yield 'busy'
-      const find = finder(collector, state.inside())
-      for (; at < end && groups[at]!.step < collector.upTo; at++) {
-        const { first, step, of, at: notedAt, kind } = groups[at]!
-        for (let i = 0; i < wanted.length; i++) {
-          if (first + i < from) continue
-          const [row, sample, , loggedAt] = find(wanted[i]!, step)
-          // A repeat replaces the series, so its rows need not be newer than the ones that were sent.
-          const time = kind === 'repeat' && loggedAt > 0 ? loggedAt : notedAt
-          const place = { amends: true, time, nth: 0, sinceMs: 0, isBehind: true }
-          const named = more(metrics, wanted[i]!, sample, ranks)
-          yield fields({ n: first + i, at: time, row, of, ...place, ...named }, groups[at]!, i)
+    const find = finder(collector, state.inside())
+    // One family that does not fit takes several readings, by step.
+    for (; at < end && groups[at]!.step < collector.upTo; at++) {
+      const { metrics: own, isRewind, first, step, of, at: notedAt, kind } = groups[at]!
+      for (const [i, metric] of own.entries()) {
+        if (isRewind === true) {
+          const series = seriesOf(metrics, metric)
+          onRewind({ metric: metric.name, role: metric.role, series, step, before: first })
         }
+        if (isRewind === true || first + i < from) continue
+        const [row, sample, , loggedAt] = find(metric, step)
+        // A repeat replaces the series, so its rows need not be newer than the ones that were sent.
+        const time = kind === 'repeat' && loggedAt > 0 ? loggedAt : notedAt
+        const place = { amends: true, time, nth: 0, sinceMs: 0, isBehind: true }
+        const named = more(metrics, metric, sample, ranks)
+        yield fields({ n: first + i, at: time, row, of, ...place, ...named }, groups[at]!, i)
       }
-      lowest = collector.upTo
     }
   }
+}
+
+/** The end of the groups from `start` on that are rows of one family at ascending steps. */
+function endOfAscent(groups: readonly Deferred[], start: number): number {
+  const follows = (group: Deferred | undefined, last: Deferred | undefined): boolean =>
+    group !== undefined && group.metrics === last?.metrics && group.step > last.step
+    && group.isRewind !== true && last.isRewind !== true
+  let end = start + 1
+  while (follows(groups[end], groups[end - 1])) end++
+  return end
 }
