@@ -23,7 +23,8 @@ const PAIRS = {
   },
   calls: { steps: 1000, both: { width: 199 }, odd: { calls: 200 }, target: 1.5 },
   rate: { steps: 50_000, both: { ranks: 2 }, odd: { define: { rate: true } }, target: 1.2 },
-  nested: { steps: 50_000, both: { ranks: 2 }, odd: { isNested: true }, measure: 'caller', target: 5 },
+  // Few enough for the ring. Once that is full, calls write to files, whatever their form.
+  nested: { steps: 5000, both: {}, odd: { isNested: true }, measure: 'caller', target: 5 },
 }
 const UNITS = { cpu: 'CPU s', memory: 'MB', caller: 's in log()' }
 

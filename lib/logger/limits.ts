@@ -17,7 +17,7 @@ export const NAME_CODEPOINTS_MAX = 1024
 export const LAYOUTS_MAX = 65_536
 /** Sets of names that one name is in before further calls with a step are written in parts … */
 export const NAME_LAYOUTS_MAX = 16
-/** … unless their set is among so many that were just written in parts. A set that recurs is worth a layout. */
+/** … unless their set is among so many that were just written so. A set that recurs is worth a layout. */
 export const RECENT_SETS_MAX = 1024
 /** Distinct metric names of one instance; values under further names are refused and counted. */
 export const NAMES_MAX = 1_000_000

@@ -3,9 +3,9 @@ import { generator } from '../../lib/cli/drill/core-plan.ts'
 import { BlockTable } from '../../lib/state/rows/block-table.ts'
 import { Blocks } from '../../lib/state/rows/blocks.ts'
 import { Metrics } from '../../lib/state/metrics.ts'
-import type { Block } from '../../lib/state/model.ts'
+import type { Block, Shape } from '../../lib/state/model.ts'
 
-const shape = new Metrics().shape(['a'])
+const shape = new Metrics().shape(['a']) as Shape
 /** Steps are also counts of samples or tokens. */
 const STRIDES = [1, 10, 4096, 1e6, 2 ** 22, 2 ** 32, 2 ** 32 + 1, 2 ** 38]
 

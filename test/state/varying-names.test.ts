@@ -55,8 +55,8 @@ function played({ namesAt, steps, batchSteps, isOneByOne = false }: Job): Desk {
 /** Lookups of open rows, and visits of what a launch has logged in a shape. */
 async function operationsOf(job: Job): Promise<number> {
   let count = 0
-  const { get } = BlockTable.prototype
-  const { unpack } = Presence.prototype
+  const get = Reflect.get(BlockTable.prototype, 'get')
+  const unpack = Reflect.get(Presence.prototype, 'unpack')
   // A spy would keep every call.
   BlockTable.prototype.get = function (step) {
     count++

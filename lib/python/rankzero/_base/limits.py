@@ -23,7 +23,7 @@ LAYOUTS_MAX = 65_536
 NAME_LAYOUTS_MAX = 16
 """Sets of names that one name is in before further calls with a step are written in parts …"""
 RECENT_SETS_MAX = 1024
-"""… unless their set is among so many that were just written in parts. A set that recurs is worth a layout."""
+"""… unless their set is among so many that were just written so. A set that recurs is worth a layout."""
 NAMES_MAX = 1_000_000
 WORLD_SIZE_MAX = 2**20
 ROLE_CHARS_MAX = 64
