@@ -15,10 +15,6 @@ export const OUTPUT_LINE_BYTES = 64
 export const NAME_CODEPOINTS_MAX = 1024
 /** Interned layouts of one instance; a log call that would need more is split into layouts of one name. */
 export const LAYOUTS_MAX = 65_536
-/** Sets of names that one name is in before further calls with a step are written in parts … */
-export const NAME_LAYOUTS_MAX = 16
-/** … unless their set is among so many that were just written so. A set that recurs is worth a layout. */
-export const RECENT_SETS_MAX = 1024
 /** Distinct metric names of one instance; values under further names are refused and counted. */
 export const NAMES_MAX = 1_000_000
 export const STEP_MAX = Number.MAX_SAFE_INTEGER

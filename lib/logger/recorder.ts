@@ -498,7 +498,7 @@ export class Recorder {
     const isNoGroup = entries.length === 0 && !isPlainObject(values) && !(values instanceof Map)
     if (isNoGroup) return this.#refuseAll('values', values, values)
     if (names.length === 0) return
-    const shape = this.#shapes.of(names, step >= 0)
+    const shape = this.#shapes.of(names)
     this.#commitAll(shape, numbers, step, weight)
     if (shape.isKept) this.#follow(shape)
   }

@@ -49,24 +49,6 @@ export class Steps {
     return [...parts.values(), ...fresh.size > 0 ? [fresh] : []]
   }
 
-  /** The most kinds of calls that have one of these metrics. */
-  mostCalls(names: readonly string[]): number {
-    return names.reduce((most, name) => Math.max(most, this.#spans.get(name)?.calls.length ?? 0), 0)
-  }
-
-  /** Neighbors that have always been logged together, and how many kinds of calls have them. */
-  runsOf(names: readonly string[]): [names: string[], calls: number][] {
-    const runs: [string[], number][] = []
-    let previous: Span | undefined | null = null
-    for (const name of names) {
-      const span = this.#spans.get(name)
-      if (span === previous) runs.at(-1)?.[0].push(name)
-      else runs.push([[name], span?.calls.length ?? 0])
-      previous = span
-    }
-    return runs
-  }
-
   /** As spansOf, for a call that is not kept: it marks what shares a span with its metrics, too. */
   someOf(names: readonly string[]): Span[] {
     for (const name of names) if (!this.#spans.has(name)) this.#spans.set(name, newSpan(1))

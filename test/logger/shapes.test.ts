@@ -1,7 +1,5 @@
 import { describe, expect, it } from 'vitest'
 import { Shapes, type Layout } from '../../lib/logger/values/shapes.ts'
-import { Random } from '../sim/random.ts'
-import { VARIETIES } from '../state/varying-names.ts'
 
 function shapesOf(max: { names: number; layouts: number }) {
   const defined: Layout[] = []
@@ -29,21 +27,6 @@ describe('shapes', () => {
       expect(defined).toHaveLength(4)
       expect(shapes.of(['a', 'b']).id).toBe(defined[0]!.id)
     })
-
-  it.each(Object.entries(VARIETIES))('of calls with a step reuse their layouts: %s', (_, namesAt) => {
-    const [{ shapes, defined }, random] = [shapesOf({ names: 1e6, layouts: 1e6 }), new Random(1, 0)]
-    const calls = Array.from({ length: 1000 }, (_, step) => namesAt(random, step))
-    const sets = new Map(calls.map((one) => [one.join(), one]))
-    for (const names of sets.values()) {
-      const { layouts, spans } = shapes.of(names, true)
-      expect(layouts.flatMap((layout) => layout.names)).toEqual(names)
-      expect(spans.reduce((sum, { size }) => sum + size, 0)).toBe(names.length)
-    }
-    expect(defined.filter(({ names }) => names.includes('loss')).length).toBeLessThanOrEqual(33)
-    const again = [1, 2].map(() => shapes.of(['loss', 'again'], true).layouts.length)
-    expect(again).toEqual([2, 1])
-    expect(shapes.of(['loss', 'without a step']).layouts).toHaveLength(1)
-  })
 
   it('admit names up to the limit, and known ones for ever', () => {
     const { shapes } = shapesOf({ names: 2, layouts: 9 })

@@ -1,4 +1,4 @@
-/** Runs whose calls have ever new sets of names, each stored whole, as calls without a step are. */
+/** Runs whose calls have ever new sets of names. */
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { PARTS } from '../../lib/indexer/parts.ts'

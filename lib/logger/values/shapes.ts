@@ -1,13 +1,10 @@
 /**
  * Interning of the key sets of log() calls. A shape is an ordered list of names; it maps to one layout of the
  * journal, or to several when it does not fit into one or when there are too many shapes already.
- * A new layout costs every process far more than a record, so a call with ever new sets of names is written
- * in parts, which recur. That needs a step: calls without one are matched between ranks as wholes.
  */
 import { Buffer } from 'node:buffer'
-import { crc32 } from '../../base/crc32.ts'
 import { LAYOUT_NAMES_MAX, RECORD_BYTES_MAX } from '../../journal/limits.ts'
-import { LAYOUTS_MAX, NAME_LAYOUTS_MAX, NAMES_MAX, RECENT_SETS_MAX } from '../limits.ts'
+import { LAYOUTS_MAX, NAMES_MAX } from '../limits.ts'
 import type { Best } from '../../record/index.ts'
 import { Steps, type Span } from '../steps.ts'
 import { Bests, type Tracked } from '../summary.ts'
@@ -45,8 +42,6 @@ export class Shapes {
   /** Those whose `best` follows the current definitions. */
   readonly #resolved: Shape[] = []
   #names = new Set<string>()
-  /** The checksums of the sets of names that were last written in parts. */
-  readonly #recent = new Set<number>()
   #nextId = 1
   /** Names in all layouts, with repetition: what the shapes cost in memory. */
   #held = 0
@@ -67,17 +62,16 @@ export class Shapes {
     return true
   }
 
-  /** The shape of these names, which were all admitted. */
-  of(names: readonly string[], hasStep = false): Shape {
-    const key = keyOf(names)
+  /** The shape of these names, which were all admitted. Length prefixes keep ['a','b'] and ['a1:b'] apart. */
+  of(names: readonly string[]): Shape {
+    let key = ''
+    for (const name of names) key += `${name.length}:${name}`
     const known = this.#shapes.get(key)
     if (known !== undefined) return known
-    const isCrowded = names.length > 1 && this.steps.mostCalls(names) >= NAME_LAYOUTS_MAX
-    if (hasStep && isCrowded && !this.#recurs(key)) {
-      return this.#forOneCall(names, this.steps.runsOf(names).flatMap((run) => this.#layoutsOfRun(...run)))
-    }
     if (this.#nextId > this.#max.layouts || this.#held + names.length > this.#max.names) {
-      return this.#forOneCall(names, names.map((name) => this.#single(name)))
+      const layouts = names.map((name) => this.#single(name))
+      const spans = this.steps.someOf(names)
+      return { names, layouts, id: -1, isKept: false, next: null, spans, best: this.bests.among(names) }
     }
     const layouts = split(names).map((part) => this.#layout(part))
     const id = layouts.length === 1 ? layouts[0]!.id : -1
@@ -101,24 +95,6 @@ export class Shapes {
     this.bests.take(shape.best ?? [], values, from, step)
   }
 
-  #recurs(key: string): boolean {
-    const checksum = crc32(Buffer.from(key))
-    if (this.#recent.has(checksum)) return true
-    if (this.#recent.size >= RECENT_SETS_MAX) this.#recent.clear()
-    this.#recent.add(checksum)
-    return false
-  }
-
-  #forOneCall(names: readonly string[], layouts: readonly Layout[]): Shape {
-    const spans = this.steps.someOf(names)
-    return { names, layouts, id: -1, isKept: false, next: null, spans, best: this.bests.among(names) }
-  }
-
-  #layoutsOfRun(names: readonly string[], calls: number): readonly Layout[] {
-    const isWhole = calls < 2 * NAME_LAYOUTS_MAX || this.#shapes.has(keyOf(names))
-    return isWhole ? this.of(names).layouts : names.flatMap((name) => this.of([name]).layouts)
-  }
-
   #resolve(shape: Shape): void {
     shape.best = this.bests.among(shape.names)
     this.#resolved.push(shape)
@@ -135,13 +111,6 @@ export class Shapes {
     this.#define(layout)
     return layout
   }
-}
-
-/** Length prefixes keep ['a','b'] and ['a1:b'] apart. */
-function keyOf(names: readonly string[]): string {
-  let key = ''
-  for (const name of names) key += `${name.length}:${name}`
-  return key
 }
 
 function split(names: readonly string[]): (readonly string[])[] {

@@ -20,10 +20,6 @@ OUTPUT_LINE_BYTES = 64
 NAME_CODEPOINTS_MAX = 1024
 LAYOUT_NAMES_MAX = 65_536
 LAYOUTS_MAX = 65_536
-NAME_LAYOUTS_MAX = 16
-"""Sets of names that one name is in before further calls with a step are written in parts …"""
-RECENT_SETS_MAX = 1024
-"""… unless their set is among so many that were just written so. A set that recurs is worth a layout."""
 NAMES_MAX = 1_000_000
 WORLD_SIZE_MAX = 2**20
 ROLE_CHARS_MAX = 64

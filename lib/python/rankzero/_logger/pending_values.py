@@ -25,15 +25,12 @@ CALLS_MAX = 256
 class Call:
     """One call of log(), as it will be written."""
 
-    __slots__ = ("begun", "mark", "names", "numbers", "shape", "step", "time", "weight")
+    __slots__ = ("begun", "mark", "names", "numbers", "step", "time", "weight")
 
     def __init__(
-        self, names: list[str], shape: Shape, numbers: list[Any], step: int, weight: float | Arriving | None,
-        mark: int = 0,
+        self, names: list[str], numbers: list[Any], step: int, weight: float | Arriving | None, mark: int = 0
     ) -> None:
         self.names = names
-        self.shape: Shape | None = shape
-        """None once it has lost values. It is kept, since a later lookup may give other records."""
         self.numbers = numbers
         self.step = step
         self.weight = weight
@@ -109,8 +106,8 @@ class PendingValues:
                 weight = self._read_weight(call, until)
                 self._read(call, until)
                 if call.numbers:
-                    call.shape = call.shape or self._shapes.of(tuple(call.names))
-                    self.write(call.shape, call.numbers, call.step, weight, call.mark, call)
+                    shape = self._shapes.of(tuple(call.names))
+                    self.write(shape, call.numbers, call.step, weight, call.mark, call)
             except Exception as error:
                 if is_foreign(error):
                     raise
@@ -206,8 +203,7 @@ class PendingValues:
                 unfinished.append(name)
             else:
                 refused.append((cause, name, number))
-        shape = call.shape if len(names) == len(call.names) else None
-        call.names, call.numbers, call.shape = names, numbers, shape
+        call.names, call.numbers = names, numbers
         if unfinished or refused:
             self._promise()
         if unfinished:

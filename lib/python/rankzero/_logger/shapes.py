@@ -1,15 +1,11 @@
 """Interning of the key sets of log() calls.
 
 A shape is an ordered tuple of names; it maps to one layout of the journal, or to several when it does not fit
-into one or when there are too many shapes already. A new layout costs every process far more than a record,
-so a call with ever new sets of names is written in parts, which recur. That needs a step: calls without one
-are matched between ranks as wholes.
+into one or when there are too many shapes already.
 """
 from typing import Any, Callable, Dict, List, Optional, Sequence, Set, Tuple
 
-from .._base.limits import (
-    LAYOUT_NAMES_MAX, LAYOUTS_MAX, NAME_LAYOUTS_MAX, NAMES_MAX, RECENT_SETS_MAX, RECORD_BYTES_MAX, STEP_MAX,
-)
+from .._base.limits import LAYOUT_NAMES_MAX, LAYOUTS_MAX, NAMES_MAX, RECORD_BYTES_MAX, STEP_MAX
 from .._base.values import split_names
 from .._journal.layouts import Layout
 from .._journal.native import writer
@@ -54,8 +50,6 @@ class Shapes:
         """Those whose `best` follows the current definitions."""
         self._singles: Dict[str, Layout] = {}
         self._names: Set[str] = set()
-        self._recent: Set[int] = set()
-        """The hashes of the sets of names that were last written in parts."""
         self.steps = Steps()
         self.bests = Bests()
         self._next_id = 1
@@ -71,16 +65,13 @@ class Shapes:
         self._names.add(name)
         return True
 
-    def find(self, names: Tuple[Any, ...], has_step: bool = False) -> Optional[Shape]:
-        """The shape of names that earlier calls have had, and that need no second check."""
-        known = self.single.get(names) or self._split.get(names)
-        if known is None and has_step and self._names.issuperset(names):
-            return self._in_parts(names)
-        return known
+    def find(self, names: Tuple[Any, ...]) -> Optional[Shape]:
+        """The shape of an earlier call, whose names need no second check."""
+        return self.single.get(names) or self._split.get(names)
 
-    def of(self, names: Tuple[str, ...], has_step: bool = False) -> Shape:
+    def of(self, names: Tuple[str, ...]) -> Shape:
         """The shape of these names, which were all admitted."""
-        known = self.find(names, has_step)
+        known = self.find(names)
         if known is not None:
             return known
         if self._next_id > self._layouts_max or self._held + len(names) > self._names_max:
@@ -95,24 +86,6 @@ class Shapes:
             self._wide.setdefault((names[0], len(names)), []).append((names, shape))
         self._held += len(names)
         self._resolved.append(shape)
-        return shape
-
-    def _in_parts(self, names: Tuple[str, ...]) -> Optional[Shape]:
-        """For one call: a layout for each run of names that always came together. None if none is needed."""
-        if len(names) == 1 or self.steps.most_calls(names) < NAME_LAYOUTS_MAX or hash(names) in self._recent:
-            return None
-        if len(self._recent) >= RECENT_SETS_MAX:
-            self._recent.clear()
-        self._recent.add(hash(names))
-        layouts: List[Layout] = []
-        for part, calls in self.steps.runs_of(names):
-            known = self.find(part)
-            if known is None and calls >= 2 * NAME_LAYOUTS_MAX:
-                layouts += [self.of((name,)).layout for name in part]
-            else:
-                layouts += (known or self.of(part)).layouts
-        shape = Shape(layouts, self.steps.some_of(names))
-        shape.best = self.bests.among(names)
         return shape
 
     def find_wide(self, values: Any) -> Optional[Tuple[Tuple[str, ...], Shape, Sequence[float]]]:

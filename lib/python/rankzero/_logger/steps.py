@@ -6,7 +6,6 @@ that training went back. Of each metric the first and the last step with a value
 them counts as taken. Metrics that were always logged together share these two numbers, which is what makes
 the rule cheap: most calls have one pair. native/python/writer.c has take() and next_step(), too.
 """
-from itertools import groupby
 from typing import Container, Dict, List, Optional, Sequence, Tuple
 
 from .._base.call_sites import Site, current_site
@@ -60,14 +59,6 @@ class Steps:
             span = self._spans.get(name)
             self._spans[name] = fresh if span is None else parts[span]
         return [*parts.values(), fresh] if fresh.size > 0 else list(parts.values())
-
-    def most_calls(self, names: Sequence[str]) -> int:
-        """The most kinds of calls that have one of these metrics."""
-        return max([len(span.calls) for span in map(self._spans.get, names) if span is not None], default=0)
-
-    def runs_of(self, names: Sequence[str]) -> List[Tuple[Tuple[str, ...], int]]:
-        """Neighbors that have always been logged together, and how many kinds of calls have them."""
-        return [(tuple(run), len(span.calls) if span else 0) for span, run in groupby(names, self._spans.get)]
 
     def some_of(self, names: Sequence[str]) -> List[Span]:
         """As spans_of, for a call that is not kept: it marks what shares a span with its metrics, too."""

@@ -232,7 +232,7 @@ class WorkerRun(Run, RunState):
             weight = taken if isinstance(taken, Arriving) else weight_of(recorder, weight, taken, cause)
         if known is not None:
             return self._put(*known, step, weight, waits)
-        shape = None if causes else self._shapes.find(columns[0], type(step) is int)
+        shape = None if causes else self._shapes.find(columns[0])
         if shape is not None:
             return self._put(columns[0], shape, begun, step, weight, waits)
         names: List[str] = []
@@ -250,8 +250,7 @@ class WorkerRun(Run, RunState):
                 numbers.append(taken)
                 waits = waits or isinstance(taken, Arriving)
         if names:
-            shape = self._shapes.of(tuple(names), type(step) is int)
-            self._put(names, shape, numbers, step, weight, waits)
+            self._put(names, self._shapes.of(tuple(names)), numbers, step, weight, waits)
 
     def _put(
         self, names: Sequence[str], shape: Shape, numbers: Sequence[Any], step: Optional[int],
@@ -276,7 +275,7 @@ class WorkerRun(Run, RunState):
             elif not self._pending.may_overtake(names):
                 waits = True
         if waits:
-            self._pending.hold(Call(list(names), shape, list(numbers), step, weight, mark))
+            self._pending.hold(Call(list(names), list(numbers), step, weight, mark))
         else:
             self._pending.write(shape, numbers, step, weight, mark)
 
