@@ -30,6 +30,10 @@ export const PYTHONS = {
 }
 /** With a PyTorch that sees a GPU, and the peers: that of install.js is made for machines without one. */
 export const GPU_PYTHON = process.env.BENCH_GPU_PYTHON || 'python3'
+/** Precedes a command, and leaves it only loopback: other trackers call out even when they are offline. */
+export const ISOLATED = [
+  'unshare', '--map-root-user', '--net', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh',
+]
 export const workerPath = fileURLToPath(new URL('worker.js', import.meta.url))
 
 export const importDist = (path) => import(new URL(path, DIST))

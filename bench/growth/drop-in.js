@@ -1,5 +1,5 @@
 /** The Comet drop-in: the memory of a burst against rankzero's own API, and a call against comet_ml. */
-import { BENCH_PYTHON, benchPath, RANKZERO } from '../kit.js'
+import { BENCH_PYTHON, benchPath, ISOLATED, RANKZERO } from '../kit.js'
 import { PYTHON, Workspace } from '../long/workspace.js'
 
 const STEPS = [10_000, 100_000]
@@ -9,15 +9,8 @@ const LIMIT = 1.5
 const ROUNDS = 3
 const CALLS = 1000
 const CALL_LIMIT = 0.6
-/** comet_ml calls out even when it is offline. */
-const ISOLATED = [
-  'unshare',
-  '--map-root-user',
-  '--net',
-  'sh',
-  '-c',
-  'ip link set lo up && exec "$@"',
-  'sh',
+const OFFLINE_COMET = [
+  ...ISOLATED,
   'env',
   'COMET_AUTO_LOG_ENV_DETAILS=false',
   'COMET_ERROR_TRACKING_ENABLE=false',
@@ -26,7 +19,7 @@ const ISOLATED = [
 async function callMicroseconds(space, module) {
   const places = ['COMET_OFFLINE_DIRECTORY', 'RANKZERO_DIR'].map((name) => `${name}=${space.newDirectory()}`)
   const script = [BENCH_PYTHON, benchPath('growth/comet_calls.py'), module, String(CALLS)]
-  const { output } = await space.measure([...ISOLATED, ...places, ...script])
+  const { output } = await space.measure([...OFFLINE_COMET, ...places, ...script])
   return Number(/microseconds: (\S+)/.exec(output)[1])
 }
 

@@ -1,5 +1,5 @@
 /** Single features beside the tools that they replace, at two sizes. The work is in features/cases.py. */
-import { BENCH_PYTHON, benchPath, RANKZERO } from '../kit.js'
+import { BENCH_PYTHON, benchPath, ISOLATED, RANKZERO } from '../kit.js'
 import { lower } from '../long/definitions.js'
 import { PYTHON, Workspace } from '../long/workspace.js'
 import { directoryOf } from './runs.js'
@@ -26,8 +26,6 @@ const CASES = {
   definitions: { name: 'definitions', sizes: [1000, 10_000] },
 }
 
-/** Other trackers call out even when they are offline. */
-const ISOLATED = ['unshare', '--map-root-user', '--net', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh']
 const SETTINGS = [
   'OMP_NUM_THREADS=1',
   'WANDB_MODE=offline',

@@ -1,7 +1,7 @@
 /** Growth with the number of metric names: runs with equal points under few and under many names. */
 import { readdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { BENCH_PYTHON, benchPath, RANKZERO, readStatus } from '../kit.js'
+import { benchPath, RANKZERO, readStatus } from '../kit.js'
 import { lower } from '../long/definitions.js'
 import { firstChart, pointsOf, readRows } from '../long/operations.js'
 import { checkClose, checkRows, lossAt, METRIC } from '../long/values.js'
@@ -103,11 +103,8 @@ async function costsOf(space, { ranks, names, points }, writingRoundsMax) {
 }
 
 async function wandbLogMs(space) {
-  const settings = ['WANDB_MODE=offline', 'WANDB_ERROR_REPORTING=false', `WANDB_DIR=${space.newDirectory()}`]
   const trainer = trainerArguments(space, 'wandb', { ...TIMED, steps: WANDB_STEPS })
-  // A network of its own with only loopback, whether or not tree.py could make one.
-  const isolated = ['unshare', '--map-root-user', '--net', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh']
-  return logMsIn(await space.measure([...isolated, 'env', ...settings, BENCH_PYTHON, ...trainer]))
+  return logMsIn(await space.measureWandb(trainer))
 }
 
 export const measure = () =>

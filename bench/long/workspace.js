@@ -4,7 +4,16 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { benchPath, endOf, LIB_PYTHON, RANKZERO_CLI, remove, runJson } from '../kit.js'
+import {
+  BENCH_PYTHON,
+  benchPath,
+  endOf,
+  ISOLATED,
+  LIB_PYTHON,
+  RANKZERO_CLI,
+  remove,
+  runJson,
+} from '../kit.js'
 
 const LIMIT_S = 1800
 const POLL_MS = 5
@@ -55,6 +64,12 @@ export class Workspace {
     const { exits, ...cost } = await ended
     if (exits[0] !== 0) throw new Error(`${command.join(' ')} exited with ${exits[0]}: ${endOf(output())}`)
     return { ...cost, output: output() }
+  }
+
+  /** As `measure`, for a Python script that logs to offline wandb. */
+  measureWandb(script) {
+    const settings = ['WANDB_MODE=offline', 'WANDB_ERROR_REPORTING=false', `WANDB_DIR=${this.newDirectory()}`]
+    return this.measure([...ISOLATED, 'env', ...settings, BENCH_PYTHON, ...script])
   }
 
   /** Measures a server from its start until `visit(url)` returns. The server must print its URL. */

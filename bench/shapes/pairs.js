@@ -5,7 +5,6 @@
  */
 import { parseArgs } from 'node:util'
 import { format } from '../figures.js'
-import { BENCH_PYTHON } from '../kit.js'
 import { Workspace } from '../long/workspace.js'
 import { tableOf } from '../report.js'
 import { PLAIN } from './draw.js'
@@ -29,24 +28,7 @@ const PAIRS = {
 const UNITS = { cpu: 'CPU s', memory: 'MB', caller: 's in log()' }
 
 async function costOf(space, job, steps) {
-  if (job.tracker === 'wandb') {
-    const settings = [
-      'WANDB_MODE=offline',
-      'WANDB_ERROR_REPORTING=false',
-      `WANDB_DIR=${space.newDirectory()}`,
-    ]
-    // Its client calls out even when it is offline.
-    const isolated = [
-      'unshare',
-      '--map-root-user',
-      '--net',
-      'sh',
-      '-c',
-      'ip link set lo up && exec "$@"',
-      'sh',
-    ]
-    return space.measure([...isolated, 'env', ...settings, BENCH_PYTHON, ...trainerOf(job, 0, steps)])
-  }
+  if (job.tracker === 'wandb') return space.measureWandb(trainerOf(job, 0, steps))
   const run = new Run(space, job, steps)
   return { ...(await run.log()), caller: run.callerSeconds }
 }
