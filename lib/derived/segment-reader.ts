@@ -2,9 +2,9 @@
 import { valueAt } from '../base/assert.ts'
 import { greatest, least } from '../base/extremes.ts'
 import type { Members } from '../state/membership/members.ts'
-import { isSplit, type CallShape, type Member, type Shape } from '../state/model.ts'
+import { isSplit, partsOf, type CallShape, type Member, type Shape } from '../state/model.ts'
 import { SplitRecords, type RecordColumns } from '../state/split-records.ts'
-import { partsOf } from './bundles.ts'
+import { partsOf as filesOf } from './bundles.ts'
 import { readColumnPlaces } from './column-table.ts'
 import type { Derived } from './manifest.ts'
 import { decodeChunk, type Chunk } from './parquet-chunk.ts'
@@ -36,7 +36,7 @@ export function* segmentsIn(
   { files }: Segments,
   isWanted: (extent: SegmentExtent) => boolean,
 ): Generator<Segments['files'][number]> {
-  for (const file of files) yield* (isWanted(file) ? partsOf<SegmentFile>(derived, file) : null) ?? [file]
+  for (const file of files) yield* (isWanted(file) ? filesOf<SegmentFile>(derived, file) : null) ?? [file]
 }
 
 /** Null: the file cannot be used. */
@@ -56,8 +56,7 @@ export function readSegment(
   if (index === null) return null
   const all = locate(index, members)
   if (all === null) return null
-  const isWanted = (shape: CallShape): boolean =>
-    isSplit(shape) ? shape.parts.some(isWanted) : query.wanted.has(shape)
+  const isWanted = (shape: CallShape): boolean => partsOf(shape).some((part) => query.wanted.has(part))
   const spans = all.filter(({ shape, range }) => isWanted(shape) && query.overlaps(range))
   if (spans.length === 0) return []
 
@@ -132,7 +131,7 @@ function readChunks(derived: Derived, segment: SegmentFile, chunks: readonly Chu
 function wantedColumns(shape: CallShape, query: SegmentQuery, firstEntry: number): number[] {
   const entries: number[] = []
   let offset = 0
-  for (const part of isSplit(shape) ? shape.parts : [shape]) {
+  for (const part of partsOf(shape)) {
     const isWanted = query.wanted.get(part) ?? []
     for (let at = isWanted.indexOf(true); at >= 0; at = isWanted.indexOf(true, at + 1)) {
       entries.push(firstEntry + (isSplit(shape) ? valueAt(shape.columns, offset + at) : at))

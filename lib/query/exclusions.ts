@@ -59,7 +59,7 @@ function countsInFull(family: Family, { timeline }: History): boolean {
   for (const { lives } of shape.ranks) {
     const [member, later] = lives
     if (member === undefined || later !== undefined || !isAccepted(member)) return false
-    steps += member.unpack().tracks.get(shape)?.steps.size ?? 0
+    steps += member.unpack().tracks.get(shape)?.steps.countBetween(-1, Infinity) ?? 0
   }
   return steps === shape.records
 }

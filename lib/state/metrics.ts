@@ -85,10 +85,8 @@ export class Metrics {
     if (fresh.metrics.length > 0) this.families.add(fresh)
     const touched = Map.groupBy(new Set(metrics), ({ family }) => family)
     const families = Array.from(touched, ([family, part]) => this.split(family, part))
-    // Splitting gains nothing for a family in its own order, unless it keeps losing metrics.
-    const isFamily = families.length === 1 && metrics.every((one, at) => one === one.family.metrics[at])
-    const most = metrics.length === 1 ? Infinity : (isFamily ? 2 : 1) * FAMILY_SHAPES_MAX
-    const isCrowded = families.some(({ shapes }) => shapes.length >= most)
+    // One name has nothing to split.
+    const isCrowded = metrics.length > 1 && families.some(({ shapes }) => shapes.length >= FAMILY_SHAPES_MAX)
     const shape = isCrowded ? this.splitShape(metrics, families) : this.addShape(metrics, families, false)
     byNames.set(key, shape)
     return shape
@@ -118,6 +116,7 @@ export class Metrics {
     const places = new Map(metrics.map((metric, column) => [metric, column]))
     const columns = parts.flatMap((part) =>
       part.metrics.map((metric) => present(places.get(metric), 'a part has metrics of its shape')))
+    // An array that was filled by `push` has spare room, and a run may have very many of these.
     return { metrics, isAutomatic: isAutomatic({ metrics }), parts: [...parts], columns }
   }
 

@@ -23,11 +23,6 @@ export class StepSet {
     return set
   }
 
-  get size(): number {
-    const inRuns = this.runs.reduce((sum, number, at) => (at % 3 === 2 ? sum + number : sum), 0)
-    return inRuns + (this.recent?.size ?? 0)
-  }
-
   /** False when it was in already. */
   add(step: number): boolean {
     if (step > this.top) {
