@@ -153,7 +153,7 @@ function originOf(
   return {
     instance: newInstanceId(), role: 'worker', node, bootId: facts.bootId, pidns: pidNamespace(),
     pid: facts.pid, procStart: facts.procStart, startedAt: wallMs(), dir, cli: cli ? JSON.stringify(cli) : '',
-    rewindRules: 3,
+    rewindRules: 4,
     propagatesNonfinite: true,
     mergeRules: 2,
   }

@@ -131,7 +131,7 @@ export class RateReader {
       rank: 0,
       worldSize: 1,
       localRank: 0,
-      rewindRules: 3,
+      rewindRules: 4,
       propagatesNonfinite: true,
       bootId: 'derived',
       pidns: 0,

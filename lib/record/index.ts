@@ -308,8 +308,11 @@ export interface Origin {
   companion?: true
   /** A standby journal of `parent` (docs/contributing/journal.md), and no process of its own. */
   standby?: true
-  /** Its calls of `resume()` and `load_state_dict()` follow today's rules. Absent for earlier clients. */
-  rewindRules?: 3
+  /**
+   * The rules for its rewinds, which stored cuts depend on. Under 3, it goes back only when a whole set of
+   * names does. Absent: state/rewinds/old-rules.ts.
+   */
+  rewindRules?: 3 | 4
   /** Its NaN and infinities reach a row's value. Absent for earlier clients, whose rows leave them out. */
   propagatesNonfinite?: true
   /**

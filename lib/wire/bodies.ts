@@ -44,7 +44,7 @@ export const originSchema: z.ZodMiniType<Origin> = z.object({
   errorFile: z.optional(text),
   standby: z.optional(z.literal(true)),
   terminable: z.optional(z.literal(true)),
-  rewindRules: z.optional(z.literal(3)),
+  rewindRules: z.optional(z.literal([3, 4])),
   propagatesNonfinite: z.optional(z.literal(true)),
   companion: z.optional(z.literal(true)),
   mergeRules: z.optional(z.literal(2)),

@@ -108,7 +108,7 @@ export class Program {
     cluster.wait(60_000)
     this.#eagerness = this.#random.pick([0, 0.1, 0.6])
     this.#processes = Array.from({ length: style.ranks }, (_, rank) => {
-      const worker = cluster.add(rank, { worldSize: style.ranks, rewindRules: 3 })
+      const worker = cluster.add(rank, { worldSize: style.ranks, rewindRules: 4 })
       return new Process(cluster, worker, hasOptimizer, firstStep)
     })
     this.story.push('|')

@@ -184,7 +184,7 @@ export class Job {
       instance: this.random.hex(16), meeting: this.meeting, run: this.run, role, rank,
       worldSize: part.worldSize, localRank: Math.max(rank, 0), node: node.name, bootId: node.bootId, pidns: 1,
       pid: process.pid, procStart: process.started, startedAt: world.wall(node), dir: plan.dir, cli: '[]',
-      rewindRules: 3,
+      rewindRules: 4,
       ...plan.nodes.length > 1 ? { candidates: [plan.nodes[0]!.name] } : {},
       ...role === 'supervisor' ? { supervisors: 1 } : {},
       ...part.role === 'default' ? {} : { jobRole: part.role }, ...part.pool === true ? { pool: true } : {},

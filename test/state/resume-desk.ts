@@ -21,7 +21,7 @@ export class Trainer extends Sender {
       originOf((++ids).toString(16).padStart(16, '0').repeat(2), rank, {
         worldSize,
         startedAt,
-        rewindRules: 3,
+        rewindRules: 4,
         ...more,
       }),
     )

@@ -13,6 +13,7 @@ import {
   highestStepsOf,
   keptRecords,
   keptSteps,
+  sharedCounterOf,
   type Checkpoint,
   type Mark,
   type Reading,
@@ -114,8 +115,8 @@ function* readAround(scope: Scope, checkpoint: Checkpoint): Generator<void, Read
   const savedSteps =
     savers.size === 1 ? completeSteps : yield* limitsAt(narrowed(scope, savers), saved, families)
   const limitThen = limitsAfter(state, launch.role, earlier)
-  const highestSteps = highestStepsOf({ launch, complete, completeSteps }, families)
-  return { ...checkpoint, reaches, saved, savedSteps, complete, completeSteps, highestSteps, limitThen }
+  const read = { ...checkpoint, reaches, saved, savedSteps, complete, completeSteps, limitThen }
+  return { ...read, highestSteps: highestStepsOf(read, families), counter: sharedCounterOf(read, families) }
 }
 
 /** When its savers took their states, and when it was complete. A process's own call orders its records. */

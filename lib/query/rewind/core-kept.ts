@@ -43,6 +43,14 @@ export interface Checkpoint {
   isDoubtful: boolean
 }
 
+/** The savers' fastest step counter. Ranks that share it are cut by step, however far they have drifted. */
+interface SharedCounter {
+  /** The savers' last step. */
+  step: number
+  /** The highest step that each such rank has logged on it. */
+  tops: ReadonlyMap<Member, number>
+}
+
 /** A checkpoint, and what the ledger says of the time around it. */
 export interface Reading extends Checkpoint, Pick<Scope, 'reaches'> {
   /** When its savers took their states, and the last step of each of their stretches by then. */
@@ -52,6 +60,7 @@ export interface Reading extends Checkpoint, Pick<Scope, 'reaches'> {
   complete: Moment
   completeSteps: ReadonlyMap<Stretch, number>
   highestSteps: ReadonlyMap<Member, number>
+  counter: SharedCounter
   /** What the rewinds before it had left. */
   limitThen: LimitOf
 }
@@ -132,8 +141,29 @@ export function highestStepsOf(
   return highest
 }
 
+/** A rank shares the counter if it logs one of the savers' metrics at their last step, however late. */
+export function sharedCounterOf(
+  reading: Pick<Reading, 'launch' | 'savers' | 'complete' | 'savedSteps'>,
+  families: readonly Family[],
+): SharedCounter {
+  const { launch, savers, savedSteps } = reading
+  const tops = new Map<Member, number>()
+  const step = greatest(savers.values().map(({ nextStep }) => nextStep)) - 1
+  if (step === Infinity || launch.kind === 'pool') return { step, tops }
+  for (const family of families.filter((one) => !isAutomatic(one))) {
+    const current = stretchesOf(family, (one) => one === launch).filter(({ member, pass }) =>
+      isCurrent(reading, member, pass),
+    )
+    if (!current.some((one) => savers.has(one.member) && topAt(savedSteps, one) === step)) continue
+    for (const { member, steps } of current)
+      if (steps.has(step) || tops.has(member)) tops.set(member, Math.max(steps.top, tops.get(member) ?? -1))
+  }
+  return { step, tops }
+}
+
 /** The last step that it keeps of each stretch of a family. */
 export function keptSteps(reading: Reading, timed: Timed): (stretch: Stretch) => number {
+  const { counter } = reading
   const byMember = Map.groupBy(timed.stretches, ({ member }) => member)
   const savers = [...reading.savers.values()].map((mark) => ({
     ...ofSaver(reading, timed, mark, byMember.get(mark.member) ?? []),
@@ -152,12 +182,19 @@ export function keptSteps(reading: Reading, timed: Timed): (stretch: Stretch) =>
     pending.has(step) || begun.some(({ steps, top }) => step <= top && steps.has(step))
   const lastKept = (stretch: Stretch): number => {
     const { steps, member } = stretch
-    const isOtherRank = reading.launch.kind !== 'pool' && !reading.savers.has(member) && steps.top > last
+    // What a saver logs after its own call survives only as an evaluation.
+    if (reading.savers.has(member)) return last
+    const isOtherRank = reading.launch.kind !== 'pool' && steps.top > last
+    const isOnCounter = !stretch.isBehind && steps.top <= (counter.tops.get(member) ?? -Infinity) + 1
+    const due = isOnCounter ? counter.step : -1
     const limit = isOtherRank
       ? greatest(savers.map((saver) => lastBeforeAhead(reading, saver.mark, saver.last, stretch)))
       : Infinity
-    let step = steps.floor(Math.min(highest, limit))
-    while (step > last && (isLoggedLater(step) || !hasBegun(step))) step = steps.floor(step - 1)
+    // An evaluation of a rank's own may be named after the next step.
+    const end = isOnCounter ? due + (savers.some(({ since }) => since.length > 0) ? 0 : 1) : Infinity
+    let step = steps.floor(Math.min(Math.max(highest, due), limit, end))
+    while (step > last && (isLoggedLater(step) || !(step <= due || hasBegun(step))))
+      step = steps.floor(step - 1)
     return step
   }
   // A pass is cut at one step, so a row that is kept also keeps the earlier points of its processes.

@@ -42,11 +42,13 @@ export function follow(member: Member, batch: Batch, groups: readonly ShapedGrou
   const changes: Changes = { calls: [], stretches: 0 }
   const payloads = launchOf(member).kind === 'legacy' ? [] : batch.payloads
   const calls = payloads.filter(({ kind, seq }) => kind === Kind.resume && seq >= from)
-  const splits = groups.some(([{ isPart }]) => isPart) ? splitGroupsOf(member, batch) : []
-  const { stretches, splitSteps } = member.unpack()
+  const { stretches, splitSteps, origin } = member.unpack()
+  const isByMetric = origin.rewindRules === 4
+  const splits = !isByMetric && groups.some(([{ isPart }]) => isPart) ? splitGroupsOf(member, batch) : []
   const isAscending =
     groups.every(([shape, group]) => ascends(group, stretches.get(shape)?.last, from)) &&
-    splits.every((group) => ascends(group, splitSteps?.get(group.layout), from))
+    splits.every((group) => ascends(group, splitSteps?.get(group.layout), from)) &&
+    (!isByMetric || ascendTogether(member, batch, groups))
   if (calls.length === 0 && isAscending) {
     followAscending(member, groups, changes)
     for (const group of splits) loggedSplit(member, group, group.count - 1)
@@ -62,6 +64,11 @@ export function follow(member: Member, batch: Batch, groups: readonly ShapedGrou
   }
   // The sort is stable, so a call begins its pass before its parts are taken.
   for (const group of splits) add(group, (i) => loggedSplit(member, group, i))
+  for (const [shape, group] of isByMetric ? groups : []) {
+    add(group, (i) => {
+      if (isBelowLast(member, shape, valueAt(group.steps, i))) goBack(member, group, i)
+    })
+  }
   for (const one of groups) add(one[1], (i) => logged(member, one, i, changes))
   for (const { take } of inOrder.sort((a, b) => a.seq - b.seq)) take()
   return changes
@@ -80,6 +87,33 @@ function ascends({ count, seqs, steps }: Group, before: number | undefined, from
     last = valueAt(steps, i)
   }
   return valueAt(seqs, 0) >= from
+}
+
+/** Whether the pass has a higher step of one of these metrics, in any shape. */
+function isBelowLast(member: Member, { families }: Shape, step: number): boolean {
+  const { highest, stretches } = member.unpack()
+  const isHigher = (shape: Shape): boolean => (stretches.get(shape)?.last ?? -1) > step
+  return step < highest && families.some(({ shapes }) => shapes.some(isHigher))
+}
+
+/** Whether the records whose metrics occur in several shapes ascend as one series. */
+function ascendTogether(
+  member: Member,
+  { firstSeq, lastSeq }: Batch,
+  groups: readonly ShapedGroup[],
+): boolean {
+  const shared = groups.filter(([{ families }]) => families.some(({ shapes }) => shapes.length > 1))
+  if (shared.some(([shape, { steps }]) => isBelowLast(member, shape, valueAt(steps, 0)))) return false
+  if (shared.length < 2) return true
+  const bySeq = new Float64Array(lastSeq - firstSeq + 1).fill(-1)
+  for (const [, { count, seqs, steps }] of shared)
+    for (let i = 0; i < count; i++) bySeq[valueAt(seqs, i) - firstSeq] = valueAt(steps, i)
+  let last = -1
+  for (const step of bySeq) {
+    if (step >= 0 && step < last) return false
+    last = Math.max(last, step)
+  }
+  return true
 }
 
 /** The usual batch, which needs no sorting by seq. */
@@ -110,7 +144,7 @@ function stepAt(group: Group | undefined, seq = Infinity): number {
   return i < 0 ? -1 : valueAt(group.steps, i)
 }
 
-/** Stored cuts name passes by number, so splitting a shape must not change where they begin. */
+/** For `rewindRules` below 4. Stored cuts name passes by number, so a split must not move their starts. */
 function loggedSplit(member: Member, group: Group, i: number): void {
   const [details, step] = [member.edit(), valueAt(group.steps, i)]
   if (step < (details.splitSteps?.get(group.layout) ?? -1)) goBack(member, group, i)

@@ -257,7 +257,7 @@ def _origin(who: Who, directory: str, cli: Optional[List[str]]) -> Dict[str, Any
         "instance": os.urandom(16).hex(), "role": "worker", "node": who.node, "bootId": facts.boot_id,
         "pidns": pid_namespace(), "pid": facts.pid, "procStart": facts.proc_start, "startedAt": now_ms(),
         "dir": directory, "cli": json.dumps([as_utf8(part) for part in cli]) if cli is not None else "",
-        "rewindRules": 3,
+        "rewindRules": 4,
         "propagatesNonfinite": True,
         "mergeRules": 2,
     }
