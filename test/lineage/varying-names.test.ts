@@ -1,4 +1,4 @@
-/** Rewinds of two ranks that log a loss and the classes of each batch, so that few calls have the same names. */
+/** Rewinds of two ranks that log a loss and the classes of each batch, so few calls have the same names. */
 import { expect, test } from 'vitest'
 import { rows } from '../../lib/query/tables/export-rows.ts'
 import { Kind } from '../../lib/record/index.ts'
