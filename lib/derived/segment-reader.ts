@@ -72,7 +72,9 @@ export function readSegment(
 
   const [steps, seqs, times, someWeights] = chunks as Float64Array[]
   const weights = spread(someWeights!, index.weighted, steps!.length)
-  const wanted = new Map(entries.map((entry, i) => [entry, i]))
+  // Calls with ever new names can have millions of entries, for which a Map is slow.
+  const wanted = new Int32Array(greatest(entries, 0) + 1)
+  entries.forEach((entry, i) => (wanted[entry] = i))
   return regrouped(spans, query, ({ row, shape, count }) => {
     const part = (column: Float64Array): Float64Array => column.subarray(row, row + count)
     const first = firsts.get(shape)!
@@ -83,7 +85,7 @@ export function readSegment(
       times: part(times!),
       weights: weights !== null && !part(weights).every(Number.isNaN) ? part(weights) : null,
       read(column, out, to) {
-        const i = wanted.get(first.entry + column)!
+        const i = valueAt(wanted, first.entry + column)
         const [chunk, from] = [chunks[fixed.length + i]!, places[i]!.start + row - first.row]
         if (count === 1) out[to] = valueAt(chunk, from)
         else out.set(chunk.subarray(from, from + count), to)
