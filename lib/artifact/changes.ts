@@ -54,7 +54,8 @@ export function setMetrics(file: RegistryFile, { name, version, run, step, metri
   const id = file.number('SELECT id FROM versions WHERE name = ? AND version = ? AND run = ? AND step IS ?',
     name, version, run, step)
   if (id === null) return
-  const text = JSON.stringify(metrics)
+  const text = JSON.stringify(metrics, (_, one: unknown) =>
+    typeof one === 'number' && !Number.isFinite(one) ? String(one) : one)
   file.run('UPDATE versions SET metrics = ? WHERE id = ? AND metrics != ?', text, id, text)
   file.run('INSERT OR IGNORE INTO verified VALUES (?)', id)
 }

@@ -115,7 +115,10 @@ function versionOf(row: SqlRow): Omit<Version, 'aliases' | 'tags' | 'abandoned'>
     state: missing.length === 0 ? 'complete' : 'incomplete',
     run: text('run'), project: text('project'), key: text('key'),
     step: row['step'] === null ? null : Number(row['step']), at: Number(row['at']),
-    metrics: json('metrics'), metadata: json('metadata'), used: json('used'),
+    // NaN and infinities are stored as text, for the dashboard.
+    metrics: Object.fromEntries(Object.entries(json<Version['metrics']>('metrics'))
+      .filter(([, value]) => typeof value !== 'string')),
+    metadata: json('metadata'), used: json('used'),
     metricsVerified: Number(row['verified']) === 1,
   }
 }

@@ -8,7 +8,7 @@ import { SEGMENTS } from '../../lib/derived/segment-schema.ts'
 import type { Entry } from '../../lib/ledger/index.ts'
 import * as exclusions from '../../lib/query/exclusions.ts'
 import { restoreReadState } from '../../lib/query/restore.ts'
-import { StepMetrics } from '../../lib/query/step-metrics.ts'
+import { VersionValues } from '../../lib/query/versions/version-values.ts'
 import { STEP_INDEX_RECORDS, STEP_INDEX_SPANS_MAX } from '../../lib/state/limits.ts'
 import { SavedSteps } from '../../lib/state/metadata/saved-steps.ts'
 import { Desk } from '../state/desk.ts'
@@ -77,7 +77,8 @@ test('the metrics of a version are the same from a joined span of the step index
   await indexInPasses(ledger, 10, { bundleFiles: 4 })
   const state = restoreReadState(ledger)
   const save = { name: 'model', version: 1, at: 2 ** 50, missing: [] }
-  const read = (): unknown[] => [3, 10, 29].map((step) => new StepMetrics(ledger, state, step).of(save))
+  const read = (): unknown[] =>
+    [3, 10, 29].map((step) => new VersionValues(ledger, state).of(save, step).metrics)
   const expected = read()
   expect(expected[0]).toEqual({ loss: 3.5 })
   state.savedSteps.spansOf = () => [{ first: -1e6, last: state.pos }]

@@ -34,7 +34,7 @@ class Job {
   /** The first attempt logs 0, and the second 1. */
   log(rank: number, step: number, attempt: 0 | 1): void {
     const drawn = Array.from({ length: this.#random.between(0, 4) }, () => this.#random.below(this.#classes))
-    const names = ['loss', ...new Set(drawn.sort().map((one) => `acc/${one}`))]
+    const names = ['loss', ...new Set(drawn.sort((a, b) => a - b).map((one) => `acc/${one}`))]
     const process = this.ranks[rank]!
     process.log(names, attempt, step)
     for (const name of attempt === 1 || step < CHECKPOINT ? names : [])
@@ -56,7 +56,7 @@ class Job {
     return states
   }
 
-  trainAgainAndCheck(): void {
+  trainAgain(): { shown: object; truth: object } {
     for (let step = CHECKPOINT; step < CHECKPOINT + 30; step++)
       for (const rank of [0, 1]) this.log(rank, step, 1)
     this.cluster.finish().decide(true)
@@ -65,7 +65,7 @@ class Job {
       [row.value, row.count],
     ])
     const truth = [...this.#truth].map(([key, values]) => [key, [values[0], values.length]])
-    expect(Object.fromEntries(shown)).toEqual(Object.fromEntries(truth))
+    return { shown: Object.fromEntries(shown), truth: Object.fromEntries(truth) }
   }
 }
 
@@ -81,7 +81,8 @@ test.each(
     const states = job.trainFirst(lag, savers, CHECKPOINT + 20)
     job.launch()
     for (const [rank, process] of job.ranks.entries()) process.load(states[rank % savers]!)
-    job.trainAgainAndCheck()
+    const { shown, truth } = job.trainAgain()
+    expect(shown).toEqual(truth)
   },
 )
 
@@ -92,6 +93,7 @@ test.each(CASES.flatMap((one) => [2, 20].map((lost) => ({ ...one, lost }))))(
     job.launch()
     job.trainFirst(0, 0, CHECKPOINT + lost)
     job.ranks[0]!.worker.say(Kind.resume, { step: CHECKPOINT - 1, rule: 2 }, Date.now())
-    job.trainAgainAndCheck()
+    const { shown, truth } = job.trainAgain()
+    expect(shown).toEqual(truth)
   },
 )

@@ -128,6 +128,7 @@ export class Versions implements Part {
     while (numbers?.isBusy === true && numbers.fault === null && monotonicMs() < until)
       await sleep(END_POLL_MS)
     await committer.settled()
+    this.#metrics.review()
     for (; this.#metrics.isStale() && this.#updateMetrics(); await sleep(0)) this.signs++
     this.#markAbandoned()
     this.#snapshots.finish()

@@ -81,7 +81,9 @@ function reasonsOf(versions: readonly Version[], rule: Rule | null, now: number)
     const sign = order === 'min' ? 1 : -1
     const ranked = complete.filter((version) => hasMetric(version, metric))
       .sort((a, b) => sign * (a.metrics[metric]! - b.metrics[metric]!))
-    const best = ranked.slice(0, count)
+    // Until the next validation, later versions of a run repeat the value that was measured on the first.
+    const firsts = new Map(ranked.map((one) => [`${one.run} ${one.metrics[metric]}`, one]))
+    const best = [...ranked.slice(0, count), ...[...firsts.values()].slice(0, count)]
     // Versions that share a step share its value, which may have been measured on any of them.
     const isBest = ({ run, step, metrics }: Version): boolean =>
       best.some((one) => one.run === run && one.step === step && one.metrics[metric] === metrics[metric])

@@ -14,7 +14,7 @@ import { commandSources } from '../options/sources.ts'
 import { ruleFor } from '../../artifact/retention/core-retention.ts'
 import type { MetricsUpdate, Version } from '../../artifact/types.ts'
 import { restoreReadState } from '../../query/restore.ts'
-import { StepMetrics } from '../../query/step-metrics.ts'
+import { finiteOnly, VersionValues } from '../../query/versions/version-values.ts'
 import { whoAmI, withStore } from '../../reader/artifacts/open.ts'
 import { projectOf, REMOTE_OPTION, remoteUrlOf, type RemoteFlags } from './remote-option.ts'
 import { withRemote } from '../../reader/artifacts/remote.ts'
@@ -185,8 +185,9 @@ function recomputeMetrics(
         if (step === null) return []
         const save = state.savedSteps.saves.get(step)
           ?.find((one) => one.name === name && one.version === version)
-        return save === undefined ? []
-          : [{ name, version, run, step, metrics: new StepMetrics(ledger, state, step).of(save) }]
+        if (save === undefined) return []
+        const metrics = finiteOnly(new VersionValues(ledger, state).of(save, step).metrics)
+        return [{ name, version, run, step, metrics }]
       })
     })
   })

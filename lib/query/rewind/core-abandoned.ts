@@ -6,7 +6,7 @@
  * do. When in doubt, it is kept.
  */
 import type { Moment } from '../../state/metadata/saved-steps.ts'
-import { compare } from '../core-step-metrics.ts'
+import { compare } from '../versions/core-step-metrics.ts'
 
 export interface ArtifactCall extends Moment {
   name: string

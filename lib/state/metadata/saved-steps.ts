@@ -2,7 +2,7 @@
  * Tracks the steps of artifact versions, and where the ledger has the values of any step. Pure.
  *
  * A checkpoint and its validation can be logged in either order and hours apart, and the state keeps no
- * values of sealed rows. With this coarse index, query/step-metrics.ts reads a step without a full scan.
+ * values of sealed rows. With this coarse index, query/versions/ reads a step without a full scan.
  */
 import { STEP_INDEX_BATCHES, STEP_INDEX_RANGES, STEP_INDEX_RECORDS, STEP_INDEX_SPANS_MAX } from '../limits.ts'
 import type { CommittedVersion } from '../../record/artifact.ts'

@@ -5,10 +5,10 @@
  * several times with different weights. Each restart begins a new pass, and a version gets the values of the
  * pass that saved it. If it stays unclear which value is meant, the version gets none, so retention keeps it.
  */
-import { precedes } from '../state/membership/launches.ts'
-import { isChild } from '../state/membership/members.ts'
-import type { Launch, Member, Rank } from '../state/model.ts'
-import { correctedTime, type Moment, type Rewind, type Save } from '../state/metadata/saved-steps.ts'
+import { precedes } from '../../state/membership/launches.ts'
+import { isChild } from '../../state/membership/members.ts'
+import type { Launch, Member, Rank } from '../../state/model.ts'
+import { correctedTime, type Moment, type Rewind, type Save } from '../../state/metadata/saved-steps.ts'
 
 /** One call of `log()`. */
 export interface Logged extends Moment {

@@ -1,21 +1,22 @@
-/** Reads the metrics of artifact versions from a ledger: the values of their own step, merged over ranks. */
-import { valueAt } from '../base/assert.ts'
-import type { Ledger } from '../ledger/index.ts'
-import { ARTIFACT_METRICS_MAX, STEP_SPAN_ENTRIES_MAX } from './limits.ts'
-import type { State } from '../state/index.ts'
-import { append, partOf, resultOf, type Part } from '../state/rows/combine.ts'
-import { precedes } from '../state/membership/launches.ts'
-import { isAccepted } from '../state/membership/members.ts'
-import { shapedGroups } from '../state/shaped-groups.ts'
-import { modeAt } from '../state/rows/merge-rules.ts'
-import { valueOf } from '../state/rows/mesh.ts'
-import type { Metric, Rank, Shape } from '../state/model.ts'
-import { passOf } from '../state/rewinds/passes.ts'
-import { newSample, reduce } from '../state/rows/reduce.ts'
-import type { Save, Span } from '../state/metadata/saved-steps.ts'
-import { Collector } from './core-records.ts'
+/** Reads the values of one step from a ledger, merged over ranks, as an artifact version has them. */
+import { valueAt } from '../../base/assert.ts'
+import type { Ledger } from '../../ledger/index.ts'
+import { ARTIFACT_METRICS_MAX, STEP_SPAN_ENTRIES_MAX } from '../limits.ts'
+import type { State } from '../../state/index.ts'
+import { append, partOf, resultOf, type Part } from '../../state/rows/combine.ts'
+import { precedes } from '../../state/membership/launches.ts'
+import { isAccepted } from '../../state/membership/members.ts'
+import { shapedGroups } from '../../state/shaped-groups.ts'
+import { modeAt } from '../../state/rows/merge-rules.ts'
+import { valueOf } from '../../state/rows/mesh.ts'
+import type { Metric, Rank, Shape } from '../../state/model.ts'
+import { passOf } from '../../state/rewinds/passes.ts'
+import { newSample, reduce } from '../../state/rows/reduce.ts'
+import type { Moment, Save, Span } from '../../state/metadata/saved-steps.ts'
+import { Collector } from '../core-records.ts'
+import { passAt, type Trace } from './core-counters.ts'
 import { launchAt, Passes, type Logged } from './core-step-metrics.ts'
-import { collect, decoded, outlined } from './reading.ts'
+import { collect, decoded, outlined } from '../reading.ts'
 
 type Shaped = Logged & { shape: Shape }
 
@@ -40,22 +41,41 @@ export class StepMetrics {
     }
   }
 
-  /** Metrics whose row still waits for other ranks. `of` leaves them out. */
-  unsealed(): Metric[] {
-    return [...this.#records.keys()].filter(({ family }) => !family.sealed.has(this.#step))
+  /** The first record of a trace, in the pass of a save. */
+  firstOf({ member, families }: Trace, save: Moment): Moment | undefined {
+    if (!member?.rank) return undefined
+    const { rank } = member
+    return families
+      .flatMap(({ metrics }) => this.#records.get(metrics[0]!)?.get(rank) ?? [])
+      .filter((one) => one.member === member && passOf(member, one.seq) === passAt(member, save))
+      .sort((a, b) => a.seq - b.seq)[0]
   }
 
-  /** The finite values of a version. `save` is one of the state's saves, or one that is being committed. */
-  of(save: Save): Record<string, number> {
+  /**
+   * `save` is one of the state's saves, or one that is being committed. `unsealed`: the metrics that are left
+   * out because their row still waits for other ranks.
+   */
+  of(
+    save: Save,
+    isWanted: (metric: Metric, record: Moment) => boolean,
+  ): { metrics: Record<string, number>; unsealed: Metric[] } {
     const [step, { saves, rewinds }] = [this.#step, this.#state.savedSteps]
-    const siblings = [...new Set([...saves.get(step) ?? [], save])].filter(({ name }) => name === save.name)
-    const passes = new Map(this.#state.roster.ranks.map((rank) =>
-      [rank, new Passes(rank, rewinds, step, save, siblings)]))
+    const siblings = [...new Set([...(saves.get(step) ?? []), save])].filter(({ name }) => name === save.name)
+    const passes = new Map(
+      this.#state.roster.ranks.map((rank) => [rank, new Passes(rank, rewinds, step, save, siblings)]),
+    )
     const values: [string, number][] = []
+    const unsealed: Metric[] = []
     for (const [metric, byRank] of [...this.#records].sort(([a], [b]) => a.id - b.id)) {
       if (values.length === ARTIFACT_METRICS_MAX) break
-      if (!metric.family.sealed.has(step)) continue
-      const ranks = [...byRank].sort(([a], [b]) => a.rank - b.rank)
+      const ranks = [...byRank]
+        .sort(([a], [b]) => a.rank - b.rank)
+        .map(([rank, records]) => [rank, records.filter((one) => isWanted(metric, one))] as const)
+      if (ranks.every(([, records]) => records.length === 0)) continue
+      if (!metric.family.sealed.has(step)) {
+        unsealed.push(metric)
+        continue
+      }
       // A rank that the saving launch no longer has would contribute its value from an earlier one.
       const saver = launchAt(this.#state.timeline.launches.of({ name: metric.role }), save)
       const isCurrent = ({ member }: Shaped): boolean =>
@@ -65,9 +85,9 @@ export class StepMetrics {
       if (!chosen.some(Boolean)) chosen = ranks.map(([rank, records]) => passes.get(rank)!.borrowed(records))
       const found = chosen.filter((record): record is Shaped => Boolean(record))
       const value = this.#merge(metric, ofLastLaunch(found))
-      if (value !== null && Number.isFinite(value)) values.push([this.#nameOf(metric), value])
+      if (value !== null) values.push([this.#nameOf(metric), value])
     }
-    return Object.fromEntries(values)
+    return { metrics: Object.fromEntries(values), unsealed }
   }
 
   #nameOf(metric: Metric): string {
@@ -92,7 +112,9 @@ export class StepMetrics {
   #combined(metric: Metric, { member, seq: last }: Shaped): Part {
     const { merges } = this.#state.inside().metrics
     const modes = merges.modesOf(member, metric)
-    const own = this.#records.get(metric)!.get(member.rank!)!
+    const own = this.#records
+      .get(metric)!
+      .get(member.rank!)!
       .filter((one) => one.member === member && one.seq <= last)
       .filter(({ seq }) => passOf(member, seq) === passOf(member, last))
     const parts: Part[] = []
@@ -149,5 +171,5 @@ function recordsAt(ledger: Ledger, state: State, step: number): Shaped[] {
       }
     }
   }
-  return [...records.values()].sort((a, b) => a.member === b.member ? a.seq - b.seq : a.time - b.time)
+  return [...records.values()].sort((a, b) => (a.member === b.member ? a.seq - b.seq : a.time - b.time))
 }
