@@ -50,8 +50,8 @@ export function verdictOf(status: ShownStatus, now: number): Verdict {
   if (hung !== undefined && !(state in OVER)) return verdictOfFinding(hung)
   const failures = failed.filter(({ recovered, tolerated }) => !recovered && tolerated !== true)
   const [failure] = lastFailures(status)
-  const unknown = open.findLast(({ kind, ranks }) => kind === 'crash' && ranks.length === 0)
-  if (failure !== undefined && unknown !== undefined) return verdictOfFinding(unknown)
+  const crash = status.findings?.findLast((one) => one.kind === 'crash' && sequelOf(one, status) === '')
+  if (failure !== undefined && crash?.ranks.length === 0) return verdictOfFinding(crash)
   if (failure !== undefined)
     return { is: 'bad', text: failureSummary(failure), ...(failure.rank >= 0 && { rank: failure.rank }) }
   if (status.requestedStop) return { is: 'odd', text: `stopped ${stopText(status.requestedStop)}` }

@@ -242,7 +242,7 @@ export interface MemberView {
   /** The first record that this ledger can have, and the ledger that has those before. */
   first: number
   ledgerBefore: string | null
-  /** Step of the last values record, null before the first. */
+  /** Its highest step since it last went back; null before its first values. */
   lastStep: number | null
   /** Time of the last record (ms, the node's clock), null before the first. */
   lastTime: number | null

@@ -16,11 +16,12 @@ import type { EventView, MemberView } from './types.ts'
 
 export function memberView(member: Member): MemberView {
   const { instance, state, lastTime, soft } = member
-  const { origin, joinedAt, acked, first, ledgerBefore, lastStep } = member.unpack()
+  const { origin, joinedAt, acked, first, ledgerBefore, lastStep, highestOwn } = member.unpack()
   const { open, end, ended, holder, badWeights, textLines } = member.unpack()
   return {
     instance, origin, rank: origin.rank, attempt: attemptOf(member), state, joinedAt, acked, first,
-    ledgerBefore, lastStep,
+    // A call on a slower counter, such as an epoch's validation, does not take the process back.
+    ledgerBefore, lastStep: lastStep === null ? null : Math.max(lastStep, highestOwn),
     lastTime, open, end, ended, holder, badWeights, textLines,
     alive: soft?.alive ?? null, backlog: soft?.backlog ?? null, heardAt: soft?.at ?? null,
   }

@@ -34,7 +34,7 @@ Rank columns:
   rank       rank within the role
   attempt    1 for the rank's first process, incremented at each restart
   state      live, ended, or how the process failed
-  step       last logged step, of any metric, including the automatic torch/*
+  step       highest step since the rank last went back, or that of torch/*
   logged     points accepted by log()
   pending    logged points that the aggregator has not received yet
   lag        age of the last record
