@@ -1,8 +1,11 @@
 /** Buckets computed from records: for steps that the pyramid does not hold, and to build it. */
+import { present, valueAt } from '../../base/assert.ts'
+import { greatest } from '../../base/extremes.ts'
+import { SEAL_AFTER_MS } from '../../base/limits.ts'
 import type { Ledger } from '../../ledger/index.ts'
 import type { Family, Metric } from '../../state/model.ts'
 import { concat, lengthOf, NO_BUCKETS, widen, widthFor, within, type Buckets } from './core-buckets.ts'
-import { countedIn, orderOf, winnersOf } from '../core-order.ts'
+import { countedIn, orderOf, winnersOf, type Order } from '../core-order.ts'
 import { inner, overlaps, union, type StepRange } from '../core-ranges.ts'
 import { Collector } from '../core-records.ts'
 import { withMerged } from '../core-repeats.ts'
@@ -110,6 +113,7 @@ function* fillFamily(
   const winners = winnersOf(all, countedIn(all, family, history.timeline))
   const { expected, sealed } = rowPlanOf(history, family.metrics[0]!, winners)
   const { steps } = winners
+  if (sealedOnly) reopenRetrained(history, family, winners, { expected, sealed })
   for (const fold of folds) {
     const {
       metric,
@@ -133,5 +137,26 @@ function* fillFamily(
     }
     if (rows.length > 0) flush()
     yield
+  }
+}
+
+/**
+ * A step that is trained again has been sealed before, so its row shows the first rank that arrives. It
+ * counts as open for as long as a new row would wait for the others.
+ */
+function reopenRetrained(
+  { members }: History,
+  { shapes, cuts }: Family,
+  { records, steps, starts, of, at }: Order,
+  { expected, sealed }: Pick<ReturnType<typeof rowPlanOf>, 'expected' | 'sealed'>,
+): void {
+  if (cuts === null && shapes.every(({ launches }) => launches.size < 2)) return
+  const now = greatest(members.recent.map(({ lastTime, clock }) => (lastTime ?? -Infinity) + clock.offset))
+  for (let row = 0; row < steps.length; row++) {
+    const first = valueAt(starts, row)
+    if (valueAt(starts, row + 1) - first >= valueAt(expected, row)) continue
+    const { member, times } = present(records[valueAt(of, first)], 'a row has a point')
+    const isRecent = valueAt(times, valueAt(at, first)) + member.clock.offset > now - SEAL_AFTER_MS
+    if (isRecent && !member.hasEnded) sealed[row] = 0
   }
 }
