@@ -51,7 +51,7 @@ const ORDERS: Partial<Record<Operator, (a: number, b: number) => boolean>> = {
 
 /**
  * Compiles a filter. Archived runs match only if the filter compares `archived`, or with `withArchived`.
- * @param runs All runs. They decide what a name refers to, so that it means the same for each run.
+ * @param runs All runs. They decide what a name refers to, so that it means the same within a project.
  */
 export function parseFilter(text: string, runs: readonly ListedRun[], withArchived = false): Filter {
   const columns: string[] = []
@@ -117,10 +117,28 @@ function wordTest(word: Token, runs: readonly ListedRun[]): RunTest {
 }
 
 function comparisonTest(comparison: Comparison, runs: readonly ListedRun[], columns: string[]): RunTest {
-  const { name, operator, values } = comparison
+  const { name } = comparison
   const column = columnOf(name.text, runs)
   if (column === null) throw new FilterError(missingName(name.text, runs), name.at)
+  const test = columnTest(comparison, column, runs)
   columns.push(column)
+  // `lr` may be a hyperparameter in one project, and only a metric in another.
+  const byProject = new Map<string, RunTest>()
+  for (const [project, own] of Map.groupBy(runs, (run) => run.project)) {
+    const other = columnOf(name.text, own)
+    if (other === null || other === column || comparison.values.some(({ text }) => numberOf(text) === null))
+      continue
+    byProject.set(project, columnTest(comparison, other, own))
+    columns.push(other)
+  }
+  return (run) => (byProject.get(run.project) ?? test)(run)
+}
+
+function columnTest(
+  { name, operator, values }: Comparison,
+  column: string,
+  runs: readonly ListedRun[],
+): RunTest {
   refuseNumberWithComma(values)
   const alternatives = values.map((wanted) => {
     const test = testOf(column, name.text, operator, wanted)
