@@ -9,7 +9,14 @@ import { lockDirsOf } from '../../lock/meeting.ts'
 import type { FoundRun } from '../../reader/find-run.ts'
 import { lookAt } from '../../reader/live-status.ts'
 import { Viewer } from '../../reader/status-watcher.ts'
-import type { EditedRun, Removal, RunChange, RunManager } from '../../ui/model/core-manage.ts'
+import {
+  foreignFilesText,
+  type EditedRun,
+  type Removal,
+  type RunChange,
+  type RunManager,
+} from '../../ui/model/core-manage.ts'
+import { size } from '../artifacts/text.ts'
 import { command, dirOf, type Exit, type Shared } from '../define.ts'
 import { commandSources } from '../options/sources.ts'
 import { editableOf, editRun } from './edit.ts'
@@ -121,12 +128,15 @@ export const archiveCommand = (): Command =>
 export const rmCommand = (exit: Exit): Command =>
   command('rm')
     .description(
-      'Permanently delete runs that are not live. Their artifact versions, their forks and their copies in ' +
-        'trackers are kept.',
+      'Permanently delete runs that are not live, with all files in their directories. Their artifact ' +
+        'versions, their forks and their copies in trackers are kept.',
     )
     .argument('<RUN...>', 'Runs to delete; if one of them is refused, none is deleted')
     .option('-y, --yes', 'Do not ask for confirmation; required without a terminal')
-    .option('--json', 'Print one JSON object per deleted run: run, dir, name, undelivered, linkTo')
+    .option(
+      '--json',
+      'Print one JSON object per deleted run: run, dir, name, undelivered, linkTo, foreignFiles',
+    )
     .addHelpText('after', '\nExample:\n  rankzero rm latest')
     .action(async (runs: string[], flags: Flags) => {
       const [targets, remover] = [targetsOf(runs, flags), newRemover()]
@@ -139,12 +149,15 @@ export const rmCommand = (exit: Exit): Command =>
         const removal = await remover.remove(found)
         if (removal.undelivered) say(`run ${removal.run} had undelivered data, which was discarded`)
         report(flags, removal, `deleted ${labelOf(removal)}`)
+        if (removal.keepsAssets)
+          say('its media and other assets stay on disk until: rankzero artifacts gc --strays')
       }
     })
 
-function labelOf({ run, dir, name, linkTo }: Removal): string {
+function labelOf({ run, dir, name, linkTo, foreignFiles }: Removal): string {
   if (linkTo !== null) return `the link ${dir} (the run at ${linkTo} is kept)`
-  return `run ${run}${name === '' ? '' : ` (${name})`}`
+  const files = foreignFiles === undefined ? '' : `, with ${foreignFilesText(foreignFiles, size)}`
+  return `run ${run}${name === '' ? '' : ` (${name})`}${files}`
 }
 
 async function confirm(removals: readonly Removal[]): Promise<boolean> {

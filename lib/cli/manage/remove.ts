@@ -18,6 +18,7 @@ import { isRunId } from '../../record/run-id.ts'
 import type { Removal } from '../../ui/model/core-manage.ts'
 import { REMOVE_LOCK_MS } from '../limits.ts'
 import { isDelivered } from '../sync/deliver.ts'
+import { foreignFilesOf } from './foreign-files.ts'
 import { findSharedState, removeSharedState, type SharedState } from './shared-state.ts'
 import { mustBeWritable } from './target.ts'
 
@@ -81,7 +82,7 @@ export class Remover {
     if (!isRunId(run) && readEndpoint(dir)?.ledger === undefined) {
       throw new RankzeroError(
         'USAGE',
-        `${dir} is not a run directory, and was not deleted`,
+        `${dir} is not a run directory, so it cannot be deleted`,
         'specify a run ID',
       )
     }
@@ -97,7 +98,14 @@ export class Remover {
     const backlog = shared?.backlog ?? []
     if (backlog.some(({ isAlive }) => isAlive)) throw inUse(found, 'has a process that is still running')
     this.#mustHaveNoCopyingFork(found)
-    return { removal: { ...about, undelivered: backlog.length > 0 || !isDelivered(status) }, shared }
+    const foreignFiles = foreignFilesOf(dir)
+    const removal: Removal = {
+      ...about,
+      undelivered: backlog.length > 0 || !isDelivered(status),
+      ...(foreignFiles.count > 0 && { foreignFiles }),
+      ...(status.assets !== undefined && { keepsAssets: true }),
+    }
+    return { removal, shared }
   }
 
   #mustHaveNoCopyingFork(found: FoundRun): void {
@@ -107,7 +115,7 @@ export class Remover {
       else if (status?.fork?.run === found.run && status.fork.state === 'copying') {
         throw new RankzeroError(
           'LOCK_HELD',
-          `run ${found.run} was not deleted: its fork ${other.run} is still copying its history`,
+          `run ${found.run} cannot be deleted: its fork ${other.run} is still copying its history`,
           `wait for the copy, or if the fork was interrupted, run: ${syncOf(other)}`,
         )
       }
@@ -118,7 +126,7 @@ export class Remover {
 const inUse = ({ run }: FoundRun, why: string): RankzeroError =>
   new RankzeroError(
     'LOCK_HELD',
-    `run ${run} ${why}, and was not deleted`,
+    `run ${run} ${why}, so it cannot be deleted`,
     'stop the job or wait for it to end',
   )
 
@@ -127,7 +135,7 @@ function mustBeOver(found: FoundRun, { state, host }: ShownStatus): void {
   if (state !== 'silent') throw inUse(found, 'is live')
   throw new RankzeroError(
     'LOCK_HELD',
-    `run ${found.run} may still be live on ${host}, and was not deleted`,
+    `run ${found.run} may still be live on ${host}, so it cannot be deleted`,
     `if that host is permanently down, first run: ${syncOf(found)}`,
   )
 }

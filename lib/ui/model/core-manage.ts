@@ -26,6 +26,27 @@ export interface EditedRun {
   archived: boolean
 }
 
+/** The files in a run's directory that rankzero did not write. */
+export interface ForeignFiles {
+  count: number
+  bytes: number
+  largest: { path: string; bytes: number }[]
+}
+
+/** Such as `2 files that rankzero did not write (3.0 MiB): best.pt (3.0 MiB), notes.txt (12 B)`. */
+export function foreignFilesText(
+  { count, bytes, largest }: ForeignFiles,
+  size: (bytes: number) => string,
+): string {
+  const names = largest.map((one) => `${one.path} (${size(one.bytes)})`)
+  const more = count > largest.length ? ` and ${count - largest.length} more` : ''
+  const what =
+    count === 1
+      ? 'a file that rankzero did not write'
+      : `${count} files that rankzero did not write (${size(bytes)})`
+  return `${what}: ${names.join(', ')}${more}`
+}
+
 export interface Removal {
   run: string
   dir: string
@@ -34,6 +55,10 @@ export interface Removal {
   undelivered: boolean
   /** If `dir` is a symbolic link, its target. Only the link is deleted. */
   linkTo: string | null
+  /** They are deleted with the run. Absent if there are none. */
+  foreignFiles?: ForeignFiles
+  /** The run has media or other assets, which stay in the store until `artifacts gc`. */
+  keepsAssets?: true
 }
 
 /** `id` is the ID of a listed run. Each throws a RankzeroError if it is refused. */

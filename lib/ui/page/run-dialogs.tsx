@@ -1,13 +1,20 @@
 /** The dialogs of the run menu. */
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { STALE_EDIT, type RemovalCheck, type RunChange } from '../model/core-manage.ts'
+import {
+  foreignFilesText,
+  STALE_EDIT,
+  type Removal,
+  type RemovalCheck,
+  type RunChange,
+} from '../model/core-manage.ts'
 import type { RunLine } from '../types.ts'
 import { Dialog, type DialogProps } from './dialog.tsx'
 import { Icon } from './icon.tsx'
 import { checkRemoval, editRun, removeRun } from './manage.ts'
 import { errorText } from './request.ts'
 import { client } from './store.ts'
+import { size } from './words.ts'
 
 function RunDialog({ run, ...props }: DialogProps & { run: RunLine }): JSX.Element {
   const subject = (
@@ -120,6 +127,15 @@ export function ArchiveFailure({ run, error }: { run: RunLine; error: unknown })
   return <RunDialog title={title} run={run} submit={submit} action="Try again" problem={errorText(error)} />
 }
 
+export const foreignFilesNote = ({ foreignFiles }: Removal): string =>
+  foreignFiles === undefined ? '' : `This also deletes ${foreignFilesText(foreignFiles, size)}.`
+
+export const AssetsNote = (): JSX.Element => (
+  <p>
+    Media and other assets stay on disk until you run <code>rankzero artifacts gc --strays</code>.
+  </p>
+)
+
 export function DeleteDialog({ run }: { run: RunLine }): JSX.Element {
   const [check, setCheck] = useState<RemovalCheck | null>(null)
   useEffect(() => {
@@ -135,6 +151,8 @@ export function DeleteDialog({ run }: { run: RunLine }): JSX.Element {
       ) : (
         <p>This permanently deletes the run's metrics and logs. Its artifact versions and forks are kept.</p>
       )}
+      {removal?.foreignFiles && <p class="warning">{foreignFilesNote(removal)}</p>}
+      {removal?.keepsAssets && <AssetsNote />}
       {removal?.undelivered === true && (
         <p class="warning">
           This run has undelivered data, which will be lost. To deliver it first, run{' '}
