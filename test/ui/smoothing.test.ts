@@ -134,13 +134,19 @@ it('draws a group as the mean of its smoothed runs, with their spread', () => {
 })
 
 it.each([
-  ['linear', [0, 13, 1000], false],
-  ['logarithmic', [1, 10 ** 0.13, 1e10], true],
-])('halves a weight over 1.3 percent of a %s axis at 0.9', (_, [from, x, to], isLogX) => {
+  ['linear', [0, 1000], false],
+  ['logarithmic', [1, 1e10], true],
+])('halves a weight over 1.3 percent of a %s axis at 0.9', (_, [from, to], isLogX) => {
   const smoothing = { factor: 0.9, range: [from!, to!], isLogX } as const
-  // The second point has the weight 1, halved; and the third half of 4.
-  const ys = smoothed(Float64Array.of(from!, from!, x!), Float64Array.of(5, 5, 0), smoothing)
-  expect(ys[2]).toBeCloseTo(1, 1)
+  // A jump from 1 to 0, long after the start, so that the weights hardly grow any more.
+  const along = (share: number): number => (isLogX ? from! * (to! / from!) ** share : share * to!)
+  const xs = Float64Array.from({ length: 1001 }, (_, at) => along(at / 1000))
+  const ys = smoothed(
+    xs,
+    xs.map((_, at) => Number(at <= 986)),
+    smoothing,
+  )
+  expect(ys[1000]).toBeCloseTo(0.5, 1)
 })
 
 it('leaves a gap at values that are not finite, and continues as if they were absent', () => {

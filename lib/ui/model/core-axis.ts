@@ -6,7 +6,7 @@ import { axisValueAt } from './core-readout.ts'
 import type { Columns } from './core-series.ts'
 
 /**
- * `step`, `time`, or the name of a metric.
+ * `step`, `time`, or a metric as `axisOfMetric` names it.
  *
  * @param selected The choice in the x selector; '' leaves it to the chart.
  * @param runs The runs in the chart. Unless all that log the metric declare the same axis, it uses the step.
@@ -27,9 +27,17 @@ const AS_METRIC = '\0'
 
 export const isDeclared = (axis: string): boolean => axis.startsWith(AS_METRIC)
 
+const ESCAPE = 'metric:'
+const RESERVED = new RegExp(`^(${ESCAPE})*(step|time)$`)
+
+/** The choice of a metric in the x selector. It differs from the name only where that would be ambiguous. */
+export const axisOfMetric = (name: string): string => (RESERVED.test(name) ? ESCAPE + name : name)
+
 /** The metric behind an axis; null for the step and the time. */
-export const metricOfAxis = (axis: string): string | null =>
-  isDeclared(axis) ? axis.slice(1) : axis === 'step' || axis === 'time' ? null : axis
+export function metricOfAxis(axis: string): string | null {
+  if (isDeclared(axis)) return axis.slice(AS_METRIC.length)
+  return RESERVED.test(axis) ? axis.slice(ESCAPE.length) || null : axis
+}
 
 /**
  * The axis of what belongs to no metric, such as a log line: the one that all metrics of the role declare.

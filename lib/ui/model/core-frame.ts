@@ -111,7 +111,8 @@ function unpack(buffer: ArrayBuffer): {
 }
 
 /** What a comparison needs of each run: its line, its envelope and the fields of a `Readout`. */
-export const LINE: readonly Field[] = ['step', 'lastStep', 'rows', 'value', 'last', 'low', 'high', 'odd']
+export const LINE: readonly Field[] =
+  ['step', 'lastStep', 'rows', 'finite', 'value', 'last', 'low', 'high', 'odd']
 
 /** `isPart`: a run is still being read, and there is more. Columns that are not in `fields` are read as 0. */
 export function encodeSeries(

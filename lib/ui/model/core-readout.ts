@@ -33,7 +33,7 @@ export function readoutAt({ step, lastStep, rows, value, last, low, high }: Colu
 export interface AxisValue {
   /** NaN before the axis's first value. */
   x: number
-  /** False: `x` is the mean of a bucket of the axis that contains the step. */
+  /** False: `x` is estimated from a bucket of the axis that contains the step. */
   isExact: boolean
 }
 
@@ -50,7 +50,10 @@ export function axisValueAt(parts: readonly Columns[], step: number, exactX?: Ex
   if (part === undefined) return { x: NaN, isExact: false }
   const at = lastAtMost(part.step, step)
   if (step >= part.lastStep[at]!) return { x: part.last[at]!, isExact: true }
-  return { x: part.value[at]!, isExact: part.low[at] === part.high[at] }
+  const [low, high, last] = [part.low[at], part.high[at], part.last[at]]
+  // A bucket that ends at one of its extremes is taken to begin at the other.
+  const start = step > part.step[at]! ? undefined : last === high ? low : last === low ? high : undefined
+  return { x: start ?? part.value[at]!, isExact: low === high }
 }
 
 /** Like `axisValueAt`, but follows a rising or falling axis within a bucket. `step` may be fractional. */

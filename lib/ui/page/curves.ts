@@ -1,9 +1,11 @@
 /** What a chart draws: the buckets of each run by what the charts go by, ascending. */
+import { alignerOf } from '../model/core-align.ts'
 import { type AxisSeries, isDeclared, metricOfAxis } from '../model/core-axis.ts'
 import type { Span } from '../model/core-chart-options.ts'
 import type { Sent } from '../model/core-frame.ts'
+import { metricExtents, stepExtents, timeExtents, type Extents } from '../model/core-log-x.ts'
 import { axisValueAt, axisValueNear, type AxisValue } from '../model/core-readout.ts'
-import { FIELDS, type Columns } from '../model/core-series.ts'
+import { FIELDS, newColumns, type Columns } from '../model/core-series.ts'
 import type { RunLine } from '../types.ts'
 import type { Shown } from './series.ts'
 import { runs } from './store.ts'
@@ -36,7 +38,9 @@ export interface Curves {
 
 /** @param span Points outside it are dropped, if it is on this axis. */
 export function curvesOf(shown: Shown, axis = shown.axis, span: Span | null = null): Curves {
-  const { runs: sent, by, earlier = [], rank, abandoned = [] } = shown
+  const { earlier = [], rank, abandoned = [] } = shown
+  const align = alignerOf(shown.runs, (one) => extentsOf(one, axis, shown.by))
+  const [sent, by] = [shown.runs.map(align), shown.by.map(align)]
   // By the run, not by the place: a saved page has no entry for a run without the metric.
   const curveOf = (one: Sent): Curve[] => {
     // An abandoned value has the x that its own branch logged, which later training may have changed.
@@ -57,6 +61,15 @@ export function curvesOf(shown: Shown, axis = shown.axis, span: Span | null = nu
     rank: rank === null ? null : (curveOf(rank).map(cut)[0] ?? null),
     abandoned: branches.flatMap(curveOf).map(cut),
   }
+}
+
+const startOf = ({ run, columns }: Pick<Sent, 'run' | 'columns'>): number =>
+  runs.peek().get(run)?.startedAt ?? columns.time[0]!
+
+function extentsOf(one: Sent, axis: string, by: readonly Sent[]): Extents {
+  if (axis === 'step') return stepExtents(one.columns)
+  if (axis === 'time') return timeExtents(one.columns, startOf(one))
+  return metricExtents(one.columns, by.find(({ run }) => run === one.run)?.columns ?? newColumns(0))
 }
 
 /** Only what a logarithmic x axis can show. */
@@ -82,8 +95,8 @@ function curve({ run, columns, length, width, exactX }: Sent, axis: string, by: 
     const xs = columns.step.map((step, at) => (step + (columns.lastStep[at] ?? step)) / 2)
     return { run, xs, columns, width }
   }
-  const { startedAt, restarts } = runs.peek().get(run) ?? {}
-  const began = startedAt ?? columns.time[0]!
+  const restarts = runs.peek().get(run)?.restarts
+  const began = startOf({ run, columns })
   const parts = by.map((part) => part.columns)
   const xAt = (place: number): AxisValue =>
     axis === 'time'

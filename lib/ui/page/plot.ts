@@ -1,7 +1,7 @@
 /** The axes, scales and zoom gesture of a chart, which are uPlot's part. */
 import uPlot from 'uplot'
 import { greatest, least } from '../../base/extremes.ts'
-import { isDeclared } from '../model/core-axis.ts'
+import { metricOfAxis } from '../model/core-axis.ts'
 import type { View } from '../model/core-link.ts'
 import { evenTicks, logTicks, type Range } from '../model/core-scale.ts'
 import { isInBytes, stepLabels, tickLabels, timeLabels } from '../model/core-units.ts'
@@ -149,7 +149,7 @@ export function optionsOf(
 
 export function xLabels(axis: string, ticks: readonly number[]): string[] {
   if (axis === 'step') return stepLabels(ticks)
-  return axis === 'time' ? timeLabels(ticks) : tickLabels(ticks, isDeclared(axis) ? axis.slice(1) : axis)
+  return axis === 'time' ? timeLabels(ticks) : tickLabels(ticks, metricOfAxis(axis) ?? '')
 }
 
 /** uPlot needs it before it picks the ticks, so it is measured on ticks that are at least as fine. */

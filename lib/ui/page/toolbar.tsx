@@ -2,6 +2,7 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { rolePrefix } from '../../record/role-names.ts'
+import { axisOfMetric, metricOfAxis } from '../model/core-axis.ts'
 import type { View } from '../model/core-link.ts'
 import type { RunLine } from '../types.ts'
 import { LayoutMenu } from './arrange/menus.tsx'
@@ -125,9 +126,9 @@ function AxisSelect({ runs, metrics }: ControlsProps): JSX.Element {
         <option value="">{isByTime ? 'Time' : hasAxes ? 'Declared' : 'Step'}</option>
         {(hasAxes || isByTime) && <option value="step">Step</option>}
         {!isByTime && <option value="time">Time</option>}
-        {[...new Set([...offered, ...chosen])].map((name) => (
-          <option key={name} value={name}>
-            {name}
+        {[...new Set([...offered.map(axisOfMetric), ...chosen])].map((axis) => (
+          <option key={axis} value={axis}>
+            {metricOfAxis(axis)}
           </option>
         ))}
       </select>

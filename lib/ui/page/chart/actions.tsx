@@ -1,6 +1,7 @@
 /** The buttons of a chart: pin, expand, and a menu with its metrics, scale and downloads. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useContext, useState } from 'preact/hooks'
+import { axisOfMetric, metricOfAxis } from '../../model/core-axis.ts'
 import { PATTERNS_MAX } from '../../limits.ts'
 import { limitsError } from '../../model/core-scale.ts'
 import { ChartItems } from '../arrange/menus.tsx'
@@ -79,7 +80,7 @@ export function Actions(props: Props): JSX.Element {
 function OwnAxis({ name }: { name: string }): JSX.Element {
   const { x = '' } = optionsFor(name)
   const titles = new Map(Object.entries({ '': 'As in the toolbar', step: 'Step', time: 'Time' }))
-  const axes = new Set([...titles.keys(), ...useContext(OfferedMetrics), x])
+  const axes = new Set([...titles.keys(), ...useContext(OfferedMetrics).map(axisOfMetric), x])
   return (
     <label>
       X axis
@@ -89,7 +90,7 @@ function OwnAxis({ name }: { name: string }): JSX.Element {
       >
         {[...axes].map((axis) => (
           <option key={axis} value={axis}>
-            {titles.get(axis) ?? axis}
+            {titles.get(axis) ?? metricOfAxis(axis)}
           </option>
         ))}
       </select>

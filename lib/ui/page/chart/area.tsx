@@ -4,6 +4,7 @@ import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Span } from '../../model/core-chart-options.ts'
 import { edgeAt } from '../../model/core-pointer.ts'
+import { readingsAt } from '../../model/core-readings.ts'
 import { axisValueAt } from '../../model/core-readout.ts'
 import { gapOf } from '../../model/core-step.ts'
 import { stepsWithin } from '../curves.ts'
@@ -14,15 +15,7 @@ import { inspect } from '../step/panel.tsx'
 import { go, view } from '../store.ts'
 import { type Line, RANK_LINE } from './lines.ts'
 import { piecesOf, topOf } from './paint.ts'
-import {
-  canInspect,
-  type Pointer,
-  pointerAfter,
-  pointerNear,
-  type Reading,
-  readingOf,
-  readingsAt,
-} from './pointer.ts'
+import { canInspect, type Pointer, pointerAfter, pointerNear, type Reading, readingOf } from './pointer.ts'
 import { Tooltip } from './tooltip.tsx'
 
 /** Of more lines, only the nearest gets a marker at the pointer. */

@@ -22,7 +22,7 @@ export interface LineData {
 /** A group's runs are smoothed one by one, so that its band is the spread of their smoothed lines. */
 export function smoothedLine<T extends LineData>(line: T, axis: string, smoothing: Smoothing): T {
   const smoothOf = ({ xs, columns, axis: by }: Curve): Float64Array =>
-    smoothed(xs, columns.value, smoothing, by && columns.step)
+    smoothed(xs, columns.value, smoothing, { steps: by && columns.step, rows: columns.rows })
   const [curve] = line.curves
   if (line.group === null && curve !== undefined) return { ...line, ys: smoothOf(curve), raw: line.ys }
   const band = meanOf(line.curves, axis === 'step', smoothOf)

@@ -1,6 +1,7 @@
 /** Which point of which line the mouse or the arrow keys are on, and what the other lines have there. */
 import { least } from '../../../base/extremes.ts'
 import { type Hit, hitsOf, type Projection } from '../../model/core-pointer.ts'
+import { nearestPlace, readingsAt, type ReadingOf } from '../../model/core-readings.ts'
 import { hasExactSteps, placeOf } from '../curves.ts'
 import type { Drawn } from '../drawing.ts'
 import { drawnLines } from '../plot.ts'
@@ -22,21 +23,13 @@ export interface Pointer {
   y?: number
 }
 
-export interface Reading {
-  line: Line
-  at: number
-}
+export type Reading = ReadingOf<Line>
 
 /** Whether the line's points are steps of one run, which the step panel can show. */
 export const canInspect = ({ id, group, metric }: Line): boolean =>
   group === null && id !== ABANDONED_LINE && hasExactSteps(metric)
 
 const pointerAt = ({ line, at }: Reading): Pointer => ({ line: line.key, at, x: line.xs[at]! })
-
-function nearestPlace(xs: Float64Array, x: number): number {
-  const at = placeOf(xs, x)
-  return xs[at + 1]! - x < x - xs[at]! ? at + 1 : at
-}
 
 /** A line is interrupted while its job was down. */
 function isDrawnWithin({ xs, restarts }: Line, from: number, to: number): boolean {
@@ -75,31 +68,6 @@ export function readingOf(lines: readonly Line[], pointer: Pointer | null): Read
   const line = lines.find(({ key, xs }) => key === pointer?.line && xs.length > 0)
   if (line === undefined || pointer === null) return null
   return { line, at: line.xs[pointer.at] === pointer.x ? pointer.at : nearestPlace(line.xs, pointer.x) }
-}
-
-/** The point of each line that reaches as far as `near`, from the highest to the lowest. */
-export function readingsAt(lines: readonly Line[], near: Reading, axis: string): Reading[] {
-  const x = near.line.xs[near.at]!
-  const readings = lines.flatMap((line): Reading[] => {
-    if (line === near.line) return [near]
-    const { xs, firstSteps, lastSteps } = line
-    if (axis !== 'step') return x >= xs[0]! && x <= xs.at(-1)! ? [{ line, at: nearestPlace(xs, x) }] : []
-    const [first, last] = [near.line.firstSteps[near.at]!, near.line.lastSteps[near.at]!]
-    if (!(last >= firstSteps[0]! && first <= lastSteps.at(-1)!)) return []
-    const before = placeOf(firstSteps, x)
-    return [{ line, at: x >= firstSteps[before]! && x <= lastSteps[before]! ? before : nearestPlace(xs, x) }]
-  })
-  // NaN comes first: it is what the reader must not miss.
-  const height = (one: Reading): number => (Number.isNaN(one.line.ys[one.at]) ? Infinity : heightAt(one, x))
-  return readings.sort((a, b) => height(b) - height(a) || 0)
-}
-
-/** Where a line passes `x`. Its nearest point may be far away, and in another order than the lines. */
-function heightAt({ line: { xs, ys }, at }: Reading, x: number): number {
-  const [ownX = x, own = NaN] = [xs[at], ys[at]]
-  const other = at + Math.sign(x - ownX)
-  const height = own + (((ys[other] ?? NaN) - own) * (x - ownX)) / ((xs[other] ?? NaN) - ownX)
-  return Number.isFinite(height) ? height : own
 }
 
 /** Where a key moves the pointer; undefined if it is no key for that. */

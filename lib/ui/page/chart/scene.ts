@@ -156,7 +156,7 @@ export function notesOf({ name, isLog, isLogX, lines, hidesOutliers, omissions }
   const hides = isLog && lines.some(({ ys, raw }) => (raw ?? ys).some((value) => value <= 0))
   return [
     ...omissions,
-    options.x !== undefined && `x: ${options.x}`,
+    options.x !== undefined && `x: ${metricOfAxis(options.x) ?? options.x}`,
     isLog && 'log',
     isLogX && 'log x',
     hides && 'values ≤ 0 hidden',

@@ -2,6 +2,7 @@
 import type { JSX } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import { axisText, isDeclared, metricOfAxis, numberText } from '../../model/core-axis.ts'
+import { positionColumns, readingsAt, stepsOf, xOf } from '../../model/core-readings.ts'
 import { readoutAt } from '../../model/core-readout.ts'
 import { distinctFormat, timeLabels } from '../../model/core-units.ts'
 import { hasExactSteps } from '../curves.ts'
@@ -10,7 +11,7 @@ import { drawnLines, type Scene } from '../plot.ts'
 import { labelWithin } from '../run-name.tsx'
 import { count, formatDuration, formatValue } from '../words.ts'
 import type { Line } from './lines.ts'
-import { canInspect, readingsAt, type Reading } from './pointer.ts'
+import { canInspect, type Reading } from './pointer.ts'
 import { Swatch } from './swatch.tsx'
 
 /** Of more lines, the tooltip lists the nearest one and its neighbors by value. */
@@ -19,15 +20,10 @@ const ROWS_MAX = 12
 const GAP_PX = 14
 const SMALL_PLOT_PX = 300
 
-const stepsOf = ({ line, at }: Reading): [number, number] => [
-  Math.floor(line.firstSteps[at]!),
-  Math.floor(line.lastSteps[at]!),
-]
 const stepText = (reading: Reading): string => [...new Set(stepsOf(reading))].map(count).join('–')
 /** Null unless the line is one run on the axis of a metric. */
 const xTextOf = (reading: Reading): string | null =>
   axisText(reading.line.curves[0]?.axis, ...stepsOf(reading))
-const xOf = ({ line, at }: Reading): number => line.xs[at] ?? NaN
 /** On the axis of a metric or of the time. */
 const positionOf = (reading: Reading, axis: string): string =>
   axis === 'time' ? timeText(xOf(reading)) : (xTextOf(reading) ?? numberText(xOf(reading)))
@@ -63,14 +59,15 @@ export function Tooltip({ drawn, near }: { drawn: Drawn; near: Reading }): JSX.E
   const shown = all.slice(first, first + ROWS_MAX)
   const below = all.length - first - shown.length
   const isGrouped = near.line.group !== null
+  const { hasSteps, hasX } = positionColumns(shown, near, scene.axis)
   const layout: Layout = {
-    axis: scene.axis !== 'step' && shown.some((one) => xOf(one) !== x) ? scene.axis : null,
+    axis: hasX ? scene.axis : null,
     format: distinctFormat([shown.map(valueOf), shown.map(drawnValueOf)], scene.y, scene.metric),
     hasMetric: scene.metrics.length > 1,
     hasName: scene.metrics.length === 1 || scene.lines.some(({ id }) => id !== near.line.id),
     hasRange: !isGrouped && shown.some(isRange),
     hasSmooth: !isGrouped && near.line.raw !== null,
-    hasSteps: !isDeclared(scene.axis) && shown.some((one) => stepText(one) !== stepText(near)),
+    hasSteps,
   }
   return (
     <div ref={box} class="tooltip" role="tooltip">
