@@ -27,6 +27,30 @@ export const isSeed = (name: string): boolean =>
 const isOutputName = (name: string): boolean =>
   /(^|[^a-z])((out|output|log|logging|save|run|work|ckpt|checkpoint)_?dir|run_?(name|id))$/i.test(name)
 
+const RUN_WORD =
+  '(out|outputs?|logs?|logging|save|run|work|ckpt|checkpoints?|results?|exp|experiment|job|trial|wandb|tb)'
+const RUN_LABEL = new RegExp(
+  `(^|[^a-z])${RUN_WORD}_?(dir|path|folder|file|name|id)$|` +
+    '(^|\\.)(out|output|timestamp|start_?time|date|host(name)?|(master_?)?port|pid|uuid)$|^(name|id)$',
+  'i',
+)
+
+/**
+ * Whether a hyperparameter only names its run or says where it ran, by its name or by having the seed in a
+ * path or label. `model_name` and `data_dir` change the result, and do not count.
+ */
+export function isRunLabel(runs: readonly Configured[], name: string, seeds: readonly string[]): boolean {
+  const hasSeed = (run: Configured): boolean => {
+    const value = paramOf(run, name)
+    const named =
+      typeof value === 'string' ? value.matchAll(/(?:\/|seed\W?|seed_|[-_ ]s)(\d+)(?![\d.a-z])/gi) : []
+    return [...named].some(([, digits]) =>
+      seeds.some((seed) => Number(paramOf(run, seed)) === Number(digits)),
+    )
+  }
+  return RUN_LABEL.test(name) || runs.every(hasSeed)
+}
+
 /** The hyperparameters that differ between runs, or that only some runs have, in order of appearance. */
 export function differingNames(runs: readonly Configured[]): string[] {
   const [first] = runs

@@ -64,10 +64,10 @@ export const PATTERNS_MAX = 12
 export const [HEATMAP_METRICS_MAX, HEATMAP_COLUMNS_MAX] = [5000, 128] as const
 /** The smoothing factor applies once per this fraction of the visible x range: about a pixel. */
 export const SMOOTHING_INTERVALS = 500
-/** Importance needs two levels of two runs. More bins of a number would fit noise rather than its effect. */
-export const [IMPORTANCE_RUNS_MIN, IMPORTANCE_BINS_MAX] = [4, 8] as const
-/** A binned hyperparameter is said to have no effect only from four bins of four runs on. */
-export const IMPORTANCE_NO_EFFECT_RUNS_MIN = 16
+/** Importance needs two levels of two runs. A number with more levels is fitted in their order. */
+export const [IMPORTANCE_RUNS_MIN, IMPORTANCE_LEVELS_MAX] = [4, 8] as const
+/** With fewer runs, such a fit explains nearly any ranking. */
+export const IMPORTANCE_ORDERED_RUNS_MIN = 6
 /** Hyperparameters in parallel coordinates. More axes leave no room for labels in a window of 1000 px. */
 export const SWEEP_AXES_MAX = 8
 /** A map of more points is computed from a sample of this size (about 1 s), in this many columns at most. */

@@ -13,9 +13,12 @@ import type { RunLine } from '../../lib/ui/types.ts'
 
 describe('importance', () => {
   it('finds an optimum in the middle', () => {
-    const rates = [1e-6, 1e-5, 1e-4, 1e-3, 1e-2, 0.1, 1]
-    const { score, bestValues } = importanceOf('lr', rates, [0.11, 0.52, 0.88, 0.95, 0.86, 0.4, 0.1], 'max')
-    expect([(score ?? 0) > 0.5, bestValues]).toEqual([true, [1e-4, 1e-3, 1e-2]])
+    const rates = [1e-7, 1e-6, 1e-5, 1e-4, 1e-3, 1e-2, 0.1, 1, 10]
+    const scores = [0.09, 0.11, 0.52, 0.88, 0.95, 0.86, 0.4, 0.1, 0.08]
+    expect(importanceOf('lr', rates, scores, 'max')).toMatchObject({
+      score: 1,
+      bestValues: [1e-4, 1e-3, 1e-2],
+    })
   })
 
   it('denies no effect in 500 small sweeps that one hyperparameter decides', async () => {

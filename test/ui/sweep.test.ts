@@ -1,10 +1,11 @@
 /** Hyperparameter importance and the axes of the Sweep page. */
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { brushedRuns, brushesOf } from '../../lib/ui/model/core-brush.ts'
 import { importanceOf } from '../../lib/ui/model/core-importance.ts'
 import { linkOf, USUAL, viewOf } from '../../lib/ui/model/core-link.ts'
 import { scaleOf } from '../../lib/ui/model/core-sweep-scale.ts'
-import { brushedRuns, sweepOf, targetsOf } from '../../lib/ui/model/core-sweep.ts'
+import { sweepOf, targetsOf } from '../../lib/ui/model/core-sweep.ts'
 import type { RunLine } from '../../lib/ui/types.ts'
 
 const range = (length: number) => Array.from({ length }, (_, at) => at)
@@ -65,8 +66,8 @@ describe('importanceOf', () => {
   })
 
   it.each(['min', 'max'] as const)('ranks diverged runs last when the goal is %s', (goal) => {
-    const found = importanceOf('lr', [1, 1, 1, 9, 9, 9], [3, 4, 5, NaN, NaN, NaN], goal)
-    expect(found).toMatchObject({ isSignificant: true, bestValues: [1, 1, 1] })
+    const found = importanceOf('lr', [1, 1, 1, 1, 1, 9, 9, 9, 9], [3, 4, 5, 6, 7, NaN, NaN, NaN, NaN], goal)
+    expect(found).toMatchObject({ isSignificant: true, bestValues: [1, 1, 1, 1, 1] })
   })
 })
 
@@ -120,10 +121,8 @@ describe('sweepOf', () => {
 
   it('selects the runs within all brushes', () => {
     const { target, params } = sweepOf(runs, 'summary:bleu', null)
-    const brushes = new Map([
-      ['summary:bleu', [0.5, 1]],
-      ['param:lr', [0, 0.75]],
-    ] as const)
+    // As a view of 0.1.0 has stored them.
+    const brushes = brushesOf([target, ...params], { 'summary:bleu': [0.5, 1], 'param:lr': [0, 0.75] })
     expect(brushedRuns([target, ...params], brushes)).toEqual([false, true, true, false, false])
   })
 

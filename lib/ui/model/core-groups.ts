@@ -3,6 +3,7 @@ import { paramLabels } from '../../reader/core-labels.ts'
 import {
   differingNames,
   identityOf,
+  isRunLabel,
   isSeed,
   mergedParams,
   normalized,
@@ -74,14 +75,15 @@ const countOf = (runs: readonly Groupable[], names: readonly string[]): number =
 
 /**
  * Replaces BY_ALL_BUT_SEED with a key that names the hyperparameters of these runs.
- * One whose every value has a single seed, such as an output directory, would keep all seeds apart.
+ * A run's name or directory is left out if each of its values has one seed, as it would keep all seeds apart.
  */
 export function explicitKey(runs: readonly Groupable[], key: string): string {
   if (key !== BY_ALL_BUT_SEED) return key
   const varying = varyingParams(runs)
   const seeds = varying.filter(isSeed)
   const spansSeeds = (name: string): boolean => countOf(runs, [name, ...seeds]) > countOf(runs, [name])
-  const names = varying.filter((name) => seeds.length === 0 || (!isSeed(name) && spansSeeds(name)))
+  const matters = (name: string): boolean => spansSeeds(name) || !isRunLabel(runs, name, seeds)
+  const names = varying.filter((name) => seeds.length === 0 || (!isSeed(name) && matters(name)))
   return keyOfParams([...mergedParams(runs, names).keys()]) || BY_NOTHING
 }
 

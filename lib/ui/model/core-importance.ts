@@ -1,26 +1,24 @@
 /**
  * Hyperparameter importance: the share of the variance in the runs' ranking that one hyperparameter explains
- * alone. This is a one-way analysis of variance on ranks, adjusted for the number of levels. Pure.
+ * alone, beyond what chance does (docs/contributing/dashboard.md#importance). Pure.
  */
-import { least } from '../../base/extremes.ts'
 import { numberOf } from '../../reader/core-filter-fields.ts'
 import type { Goal } from './core-best.ts'
 import { identityOf, isSeed } from './core-groups.ts'
-import { meanAndStd, ranksOf } from './core-statistics.ts'
-import { IMPORTANCE_BINS_MAX, IMPORTANCE_NO_EFFECT_RUNS_MIN, IMPORTANCE_RUNS_MIN } from '../limits.ts'
+import { beatsChance, chanceFit, explainedBy, sumOf, type Levels } from './core-rank-fit.ts'
+import { ranksOf } from './core-statistics.ts'
+import { IMPORTANCE_LEVELS_MAX, IMPORTANCE_ORDERED_RUNS_MIN, IMPORTANCE_RUNS_MIN } from '../limits.ts'
 
 export interface Importance {
   /** 0 to 1. Null if there are too few runs, or too few with the same value, to tell. */
   score: number | null
-  /** Whether the Kruskal–Wallis test rejects chance at the 5% level, by its chi-squared approximation. */
+  /** Chance gives such a result to any of the compared hyperparameters in less than 5% of sweeps. */
   isSignificant: boolean
-  /** The hyperparameter's values in the level with the best mean rank. Empty without a goal or an effect. */
+  /** The hyperparameter's values with the best mean rank. Empty without a goal, or if it may be chance. */
   bestValues: unknown[]
 }
 
 const UNKNOWN: Importance = { score: null, isSignificant: false, bestValues: [] }
-/** The 95th percentile of the standard normal distribution. */
-const Z_95 = 1.6449
 
 /** A finite number, also if it is stored as text; otherwise null. */
 export function finiteOf(value: unknown): number | null {
@@ -35,62 +33,61 @@ export function finiteOf(value: unknown): number | null {
  * @param values Its value in each run; undefined is a level like any other.
  * @param targets The target metric of each run. NaN ranks last, or is skipped if there is no goal.
  * @param goal The direction in which the target improves.
+ * @param compared How many hyperparameters are tested together; 0 skips the test.
  */
 export function importanceOf(
   name: string,
   values: readonly unknown[],
   targets: readonly number[],
   goal: Goal | null,
+  compared = 1,
 ): Importance {
   const used = [...targets.keys()].filter((at) => goal !== null || !Number.isNaN(targets[at]))
   const [own, count] = [used.map((at) => values[at]), used.length]
-  const { levels, isBinned } = levelsOf(own, !isSeed(name))
-  if (count < IMPORTANCE_RUNS_MIN || levels.length < 2) return UNKNOWN
+  const levels = levelsOf(own, !isSeed(name))
+  const { ordered, free } = levels
+  if (count < (ordered.length > 0 ? IMPORTANCE_ORDERED_RUNS_MIN : IMPORTANCE_RUNS_MIN)) return UNKNOWN
   // Levels of one run each would explain everything, as an output directory or a unique seed does.
-  if (levels.length > Math.ceil(count / 2)) return UNKNOWN
-  const costs = used.map((at) => (goal === 'max' ? -targets[at]! : targets[at]!))
-  const ranks = ranksOf(costs.map((cost) => (Number.isNaN(cost) ? Infinity : cost)))
-  const total = meanAndStd(ranks).std ** 2 * (count - 1)
-  if (total === 0) return { ...UNKNOWN, score: 0 }
-  const means = levels.map((level) => meanAndStd(level.map((at) => ranks[at])).mean)
-  const between = levels.reduce(
-    (sum, { length }, at) => sum + length * (means[at]! - (count - 1) / 2) ** 2,
-    0,
+  if (ordered.length + free.length < 2 || free.length > Math.ceil(count / 2)) return UNKNOWN
+  const costs = used.map((at) => (goal === 'max' ? -1 : 1) * (targets[at] ?? NaN))
+  const ranks = ranksOf(costs.map((cost) => (Number.isNaN(cost) ? Infinity : cost))).map(
+    (rank) => rank - (count - 1) / 2,
   )
-  const score = Math.max(0, 1 - ((1 - between / total) * (count - 1)) / (count - levels.length))
-  // With so few runs, bins can hide even an effect that decides everything.
-  if (score === 0 && isBinned && count < IMPORTANCE_NO_EFFECT_RUNS_MIN) return UNKNOWN
-  const best = goal === null || score === 0 ? [] : levels[means.indexOf(least(means))]!
-  return {
-    score: Math.min(1, score),
-    isSignificant: ((count - 1) * between) / total > chiSquared95(levels.length - 1),
-    bestValues: best.map((at) => own[at]),
-  }
+  const total = ranks.reduce((sum, rank) => sum + rank ** 2, 0)
+  if (total === 0) return { ...UNKNOWN, score: 0 }
+  const byChance = ordered.length === 0 ? (total * (free.length - 1)) / (count - 1) : chanceFit(levels, ranks)
+  const share = (explainedBy(levels, ranks) - byChance) / (total - byChance)
+  // Rounding must not decide between two perfect fits.
+  const score = byChance < total && share > 0 ? Math.min(1, Number(share.toFixed(12))) : 0
+  const isSignificant = score > 0 && compared > 0 && beatsChance(levels, ranks, compared)
+  const best = goal !== null && isSignificant ? bestRuns(levels, ranks) : []
+  return { score, isSignificant, bestValues: best.map((at) => own[at]) }
 }
 
-/** The Wilson–Hilferty approximation of the critical value. */
-const chiSquared95 = (freedom: number): number =>
-  freedom * (1 - 2 / (9 * freedom) + Z_95 * Math.sqrt(2 / (9 * freedom))) ** 3
+/** The level with the best mean rank. Neighboring ordered levels count as one, of about √n runs. */
+function bestRuns({ ordered, free }: Levels, ranks: readonly number[]): number[] {
+  const count = ordered.flat().length
+  const size = Math.ceil(count / Math.max(3, Math.min(IMPORTANCE_LEVELS_MAX, Math.floor(Math.sqrt(count)))))
+  const windows = ordered.flatMap((_, first) => {
+    const runs: number[] = []
+    for (let at = first; runs.length < size && at < ordered.length; at++) runs.push(...(ordered[at] ?? []))
+    return runs.length < size ? [] : [runs]
+  })
+  const meanOf = (runs: readonly number[]): number => sumOf(ranks, runs) / runs.length
+  return [...windows, ...free]
+    .map((runs) => ({ runs, mean: meanOf(runs) }))
+    .reduce((best, one) => (one.mean < best.mean ? one : best)).runs
+}
 
-/** The runs in each level, by index: a level per value, or about √n quantile bins of many numbers. */
-function levelsOf(values: readonly unknown[], isOrdered: boolean): { levels: number[][]; isBinned: boolean } {
-  const numbers = values.map((value) => (isOrdered ? finiteOf(value) : null))
+/** A level per value. Numbers are ordered unless they are the few, repeated values of a grid. */
+function levelsOf(values: readonly unknown[], canOrder: boolean): Levels {
+  const numbers = values.map((value) => (canOrder ? finiteOf(value) : null))
   const finite = numbers.filter((one) => one !== null)
-  const isBinned = new Set(finite).size > Math.min(finite.length / 2, IMPORTANCE_BINS_MAX)
-  // An optimum in the middle, as a learning rate has, needs three bins.
-  const binsMin = finite.length >= 6 ? 3 : 2
-  const bins = Math.max(binsMin, Math.min(IMPORTANCE_BINS_MAX, Math.floor(Math.sqrt(finite.length))))
-  const ranks = new Map(ranksOf(finite).map((rank, at) => [finite[at], rank]))
-  const levels = new Map<number | string, number[]>()
-  for (const [at, number] of numbers.entries()) {
-    const level =
-      number === null
-        ? identityOf(values[at])
-        : isBinned
-          ? Math.floor(((ranks.get(number)! + 0.5) * bins) / finite.length)
-          : number
-    if (!levels.has(level)) levels.set(level, [])
-    levels.get(level)!.push(at)
+  const isOrdered = new Set(finite).size > Math.max(2, Math.min(finite.length / 2, IMPORTANCE_LEVELS_MAX))
+  const levels = [...Map.groupBy(values.keys(), (at) => numbers[at] ?? identityOf(values[at]))]
+  const ordered = levels.filter(([value]) => isOrdered && typeof value === 'number')
+  return {
+    ordered: ordered.sort(([a], [b]) => Number(a) - Number(b)).map(([, runs]) => runs),
+    free: levels.filter(([value]) => !isOrdered || typeof value !== 'number').map(([, runs]) => runs),
   }
-  return { levels: [...levels.values()], isBinned }
 }

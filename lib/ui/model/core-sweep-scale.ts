@@ -19,7 +19,15 @@ export interface Scale {
   ticks: Tick[]
   /** Where the numbers begin. Below it are the slots of text, NaN, missing values and a log axis's 0. */
   start: number
+  /** The position of each slot, by `slotKeyOf`. */
+  slots: ReadonlyMap<string, number>
+  /** Both stop at the ends of the numbers. */
+  positionOf: (number: number) => number
+  numberAt: (position: number) => number
 }
+
+export const slotKeyOf = (value: unknown): string =>
+  typeof value === 'number' ? String(value) : identityOf(value)
 
 /** Values must span this factor for a log axis. */
 const LOG_RATIO_MIN = 20
@@ -42,30 +50,38 @@ export function scaleOf(values: readonly unknown[], { isCategorical = false, met
   const all = values.map((value) => (isCategorical ? null : finiteOf(value)))
   const isLog = suitsLog(all.filter((one) => one !== null))
   const numbers = all.map((one) => (isLog && one === 0 ? null : one))
-  const keyOf = (value: unknown): string => (typeof value === 'number' ? String(value) : identityOf(value))
-  const others = new Map(values.filter((_, at) => numbers[at] === null).map((one) => [keyOf(one), one]))
+  const others = new Map(values.filter((_, at) => numbers[at] === null).map((one) => [slotKeyOf(one), one]))
   const slots = [...others.values()].sort(compareParams)
   const distinct = [...new Set(numbers.filter((one) => one !== null))].sort((a, b) => a - b)
   const start = distinct.length === 0 ? 1 : Math.min(SLOTS, SLOT * slots.length)
   const slotAt = (at: number): number =>
     distinct.length > 0 ? (start * at) / slots.length : slots.length > 1 ? at / (slots.length - 1) : 0.5
-  const slotOf = new Map(slots.map((value, at) => [keyOf(value), slotAt(at)]))
+  const slotOf = new Map(slots.map((value, at) => [slotKeyOf(value), slotAt(at)]))
   const warp = isLog ? Math.log10 : (value: number): number => value / 2
   const [low, high] = [distinct[0] ?? 0, distinct.at(-1) ?? 0]
   const span = warp(high) - warp(low)
   const place = (value: number): number =>
-    start + (1 - start) * (span > 0 ? Math.min(1, Math.max(0, (warp(value) - warp(low)) / span)) : 0.5)
+    start +
+    (1 - start) * (span > 0 ? Math.min(1, Math.max(0, (warp(Math.max(low, value)) - warp(low)) / span)) : 0.5)
+  const numberAt = (position: number): number => {
+    const own = distinct.find((one) => place(one) === position)
+    const warped = warp(low) + (span * (position - start)) / (1 - start)
+    return own ?? Math.min(high, Math.max(low, isLog ? 10 ** warped : 2 * warped))
+  }
   const isGrid = distinct.length <= (metric === '' ? TICKS : 1)
   const marks = isGrid ? distinct : isLog ? logTicks(low, high) : linearTicks(low, high)
   const labels = isGrid ? marks.map((mark) => (metric ? formatValue(mark, metric) : shortText(mark))) : null
   return {
     kind: distinct.length === 0 ? 'categorical' : isLog ? 'log' : 'linear',
-    positions: numbers.map((one, at) => (one === null ? slotOf.get(keyOf(values[at]))! : place(one))),
+    positions: numbers.map((one, at) => (one === null ? slotOf.get(slotKeyOf(values[at]))! : place(one))),
     ticks: [
       ...shortValues(slots.map(shortText)).map((label, at) => ({ at: slotAt(at), label })),
       ...(labels ?? tickLabels(marks, metric)).map((label, at) => ({ at: place(marks[at]!), label })),
     ],
     start,
+    slots: slotOf,
+    positionOf: place,
+    numberAt,
   }
 }
 

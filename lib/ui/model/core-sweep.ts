@@ -1,6 +1,6 @@
 /** What the Sweep page shows of a set of runs. Pure. */
 import { fieldOf, flattened, namesOf, partsOf } from '../../reader/core-filter-fields.ts'
-import { scriptFirst } from '../../reader/core-metric-order.ts'
+import { isValidation, scriptFirst } from '../../reader/core-metric-order.ts'
 import { bestOf, declaredMetrics, kindLabel, type Goal } from './core-best.ts'
 import { isSeed, mergedParams, paramOf } from './core-groups.ts'
 import { importanceOf, type Importance } from './core-importance.ts'
@@ -31,9 +31,6 @@ export interface Sweep {
   params: (Dimension & Importance & { alike: string[] })[]
 }
 
-/** A selected range of positions on each axis, by column. */
-export type Brushes = ReadonlyMap<string, readonly [low: number, high: number]>
-
 /**
  * The columns that can be the target. The first is the default: a declared or held-out metric of most runs.
  */
@@ -45,9 +42,7 @@ export function targetsOf(runs: readonly RunLine[]): { declared: string[]; other
   const declared = declaredMetrics(runs)
   // Trials that have failed or only begun lack the validation, and must not change the target.
   const isHeldOut = (name: string): number =>
-    Number(
-      /(^|[^a-z])(val(id(ation)?)?|eval)([^a-z]|$)/i.test(name) && 2 * (counts.get(name) ?? 0) >= runs.length,
-    )
+    Number(isValidation(name) && 2 * (counts.get(name) ?? 0) >= runs.length)
   const columns = (names: string[]): string[] =>
     scriptFirst(names.sort((a, b) => isHeldOut(b) - isHeldOut(a) || counts.get(b)! - counts.get(a)!)).map(
       (name) => `metric:${name}`,
@@ -92,15 +87,21 @@ export function sweepOf(
   const [runs, targets] = [rows.map(({ run }) => run), rows.map(({ value }) => value)]
   const merged = mergedParams(runs)
   const added = chosen.filter((param) => runs.some((run) => paramOf(run, param) !== undefined))
-  const params = sortNaturally([...new Set([...merged.keys(), ...added])])
+  const names = sortNaturally([...new Set([...merged.keys(), ...added])])
+  const params = names
     .map((param) => {
       const values = runs.map((run) => paramOf(run, param))
       const scale = scaleOf(values, { isCategorical: isSeed(param) })
-      const importance = importanceOf(param, values, targets, goal)
+      const importance = importanceOf(param, values, targets, goal, names.length)
       const alike = merged.get(param)?.filter((other) => !added.includes(other)) ?? []
       return { column: `param:${param}`, name: param, alike, values, scale, ...importance }
     })
-    .sort((a, b) => (b.score ?? -1) - (a.score ?? -1) || Number(isSeed(a.name)) - Number(isSeed(b.name)))
+    .sort(
+      (a, b) =>
+        Number(b.isSignificant) - Number(a.isSignificant) ||
+        (b.score ?? -1) - (a.score ?? -1) ||
+        Number(isSeed(a.name)) - Number(isSeed(b.name)),
+    )
   const places = new Map([...new Set(targets.filter(Number.isFinite))].map((value, at) => [value, at]))
   return {
     runs,
@@ -110,14 +111,4 @@ export function sweepOf(
     kind: kind === 'summary' ? kind : kindLabel(best),
     params,
   }
-}
-
-/** For each run, whether it is within the brush of every axis in `dimensions`. */
-export function brushedRuns(dimensions: readonly Dimension[], brushes: Brushes): boolean[] {
-  return (dimensions[0]?.values ?? []).map((_, run) =>
-    dimensions.every(({ column, scale }) => {
-      const [low, high] = brushes.get(column) ?? [0, 1]
-      return scale.positions[run]! >= low && scale.positions[run]! <= high
-    }),
-  )
 }

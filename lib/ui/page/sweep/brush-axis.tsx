@@ -1,11 +1,10 @@
 /** One axis of the parallel coordinates. Dragging along it, or its two sliders, selects a range. */
 import type { JSX, TargetedPointerEvent } from 'preact'
-import { useRef } from 'preact/hooks'
+import { useRef, useState } from 'preact/hooks'
+import { brushAt, rangeOf, type Brush, type Range } from '../../model/core-brush.ts'
 import { shortText, spacedTicks } from '../../model/core-sweep-scale.ts'
 import type { Dimension } from '../../model/core-sweep.ts'
 import { CHAR_PX, clipped } from './parts.tsx'
-
-export type Range = readonly [low: number, high: number]
 
 /** Sizes in pixels. A shorter drag than `DRAG_MIN` is a click, which clears the range. */
 const [TOP, LENGTH, HALF, DRAG_MIN] = [48, 250, 9, 4]
@@ -30,14 +29,17 @@ interface Props {
   room: number
   /** The target's labels are on the right, clear of the lines. */
   isTarget: boolean
-  range: Range | undefined
-  onBrush: (range: Range | undefined) => void
+  brush: Brush | undefined
+  onBrush: (brush: Brush | undefined) => void
 }
 
-export function BrushAxis(props: Props): JSX.Element {
-  const { dimension, x, room, isTarget, range, onBrush } = props
+export function BrushAxis({ dimension, x, room, isTarget, brush, onBrush }: Props): JSX.Element {
   const { name, scale } = dimension
   const anchor = useRef<number | null>(null)
+  // A brush shrinks to the categories that it holds, but not while it is dragged.
+  const [dragged, setDragged] = useState<Range>()
+  const range = dragged ?? (brush && rangeOf(scale, brush))
+  const select = (next: Range | undefined): void => onBrush(next && brushAt(dimension, next))
   const positionOf = (event: TargetedPointerEvent<SVGRectElement>): number => {
     const { top } = event.currentTarget.ownerSVGElement!.getBoundingClientRect()
     return Math.min(1, Math.max(0, 1 - (event.clientY - top - TOP) / LENGTH))
@@ -45,7 +47,14 @@ export function BrushAxis(props: Props): JSX.Element {
   const drag = (event: TargetedPointerEvent<SVGRectElement>): void => {
     if (anchor.current === null) return
     const [from, to] = [anchor.current, positionOf(event)]
-    onBrush(Math.abs(to - from) * LENGTH < DRAG_MIN ? undefined : [Math.min(from, to), Math.max(from, to)])
+    const isClick = Math.abs(to - from) * LENGTH < DRAG_MIN
+    const next: Range | undefined = isClick ? undefined : [Math.min(from, to), Math.max(from, to)]
+    setDragged(next)
+    select(next)
+  }
+  const release = (): void => {
+    anchor.current = null
+    setDragged(undefined)
   }
   return (
     <g class={range ? 'axis brushed' : 'axis'} transform={`translate(${x} 0)`}>
@@ -83,10 +92,10 @@ export function BrushAxis(props: Props): JSX.Element {
           drag(event)
         }}
         onPointerMove={drag}
-        onLostPointerCapture={() => (anchor.current = null)}
+        onLostPointerCapture={release}
       />
-      <Handle {...props} end={0} />
-      <Handle {...props} end={1} />
+      <Handle {...{ dimension, range, select }} end={0} />
+      <Handle {...{ dimension, range, select }} end={1} />
     </g>
   )
 }
@@ -105,8 +114,15 @@ function Tick({ y, text, side }: { y: number; text: string; side: 1 | -1 }): JSX
   )
 }
 
+interface HandleProps {
+  dimension: Dimension
+  range: Range | undefined
+  select: (range: Range | undefined) => void
+  end: 0 | 1
+}
+
 /** A key moves one end of the range to the next position that a run has. */
-function Handle({ dimension, range, onBrush, end }: Props & { end: 0 | 1 }): JSX.Element {
+function Handle({ dimension, range, select, end }: HandleProps): JSX.Element {
   const { name, values, scale } = dimension
   const stops = [...new Set(scale.positions)].sort((a, b) => a - b)
   const [low, high] = range ?? [0, 1]
@@ -116,8 +132,8 @@ function Handle({ dimension, range, onBrush, end }: Props & { end: 0 | 1 }): JSX
     const move = MOVES[event.key]
     if (move !== undefined) {
       const to = stops[Math.min(stops.length - 1, Math.max(0, stop + move))]!
-      onBrush(end === 0 ? [Math.min(to, high), high] : [low, Math.max(to, low)])
-    } else if (event.key === 'Escape' && range) onBrush(undefined)
+      select(end === 0 ? [Math.min(to, high), high] : [low, Math.max(to, low)])
+    } else if (event.key === 'Escape' && range) select(undefined)
     else return
     event.preventDefault()
     event.stopPropagation()

@@ -38,8 +38,8 @@ export function ImportanceList({ sweep, chosen }: { sweep: Sweep; chosen: string
         ))}
       </ol>
       <small>
-        The share of the variance in the runs’ ranking that each hyperparameter explains alone, adjusted for
-        its number of values. It does not show interactions or prove a cause.
+        The share of the variance in the runs’ ranking that each hyperparameter explains alone, beyond what
+        chance does. It does not show interactions or prove a cause.
         {sweep.params.some(({ alike }) => alike.length > 0) &&
           ' “+” counts others that split the runs into the same groups.'}
       </small>

@@ -1,9 +1,10 @@
 /** Parallel coordinates: a line per run across the hyperparameters, ending at the target. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import type { Brushes, Sweep } from '../../model/core-sweep.ts'
+import type { Brush, Brushes } from '../../model/core-brush.ts'
+import type { Sweep } from '../../model/core-sweep.ts'
 import { formatValue } from '../../model/core-units.ts'
-import { BrushAxis, HEIGHT, yOf, type Range } from './brush-axis.tsx'
+import { BrushAxis, HEIGHT, yOf } from './brush-axis.tsx'
 import { openRun, RunTooltip, shadeOf, useWidth, type PlotProps } from './parts.tsx'
 
 /** Room for the labels of the outer axes (px). */
@@ -25,7 +26,7 @@ function fanned(positions: readonly number[]): number[] {
 
 interface Props extends PlotProps {
   brushes: Brushes
-  onBrush: (column: string, range: Range | undefined) => void
+  onBrush: (column: string, brush: Brush | undefined) => void
 }
 
 export function Parallel({ sweep, params, selected, hovered, brushes, onBrush }: Props): JSX.Element {
@@ -81,8 +82,8 @@ export function Parallel({ sweep, params, selected, hovered, brushes, onBrush }:
             {...{ dimension, room }}
             x={MARGIN + at * room}
             isTarget={dimension === target}
-            range={brushes.get(dimension.column)}
-            onBrush={(range) => onBrush(dimension.column, range)}
+            brush={brushes.get(dimension.column)}
+            onBrush={(brush) => onBrush(dimension.column, brush)}
           />
         ))}
       </svg>

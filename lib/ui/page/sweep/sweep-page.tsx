@@ -3,8 +3,9 @@ import { useSignal } from '@preact/signals'
 import type { JSX } from 'preact'
 import { useMemo } from 'preact/hooks'
 import { partsOf } from '../../../reader/core-filter-fields.ts'
+import { brushedRuns, brushesOf, type Brush } from '../../model/core-brush.ts'
 import type { View } from '../../model/core-link.ts'
-import { brushedRuns, sweepOf, targetsOf, type Brushes, type Sweep } from '../../model/core-sweep.ts'
+import { sweepOf, targetsOf, type Sweep } from '../../model/core-sweep.ts'
 import { METRIC_NAMES_SENT_MAX, SWEEP_AXES_MAX } from '../../limits.ts'
 import { Menu } from '../menu.tsx'
 import { useMetricNames } from '../metric-names.ts'
@@ -12,7 +13,6 @@ import { preference } from '../preferences.ts'
 import { RunFilter } from '../run-filter.tsx'
 import { filteredRuns, go, isLoaded, isPaging, view } from '../store.ts'
 import { ParamChoices } from '../workspace/param-choices.tsx'
-import type { Range } from './brush-axis.tsx'
 import { ImportanceList } from './importance.tsx'
 import { Legend, Parallel } from './parallel.tsx'
 import { countOf } from './parts.tsx'
@@ -111,18 +111,17 @@ const AxesMenu = ({ shown }: { shown: string[] }): JSX.Element => (
   </Menu>
 )
 
-/** Ranges are positions on the axes, so they hold only for the target and filter in `scope`. */
-const storedBrushes = preference<{ scope: string; ranges: Record<string, Range> }>('brushes', {
+/** They hold only for the target and filter in `scope`. */
+const storedBrushes = preference<{ scope: string; ranges: Record<string, unknown> }>('brushes', {
   scope: '',
   ranges: {},
 })
 
 function Panels({ sweep, scope }: { sweep: Sweep; scope: string }): JSX.Element {
   const hovered = useSignal('')
-  const stored = Object.entries(storedBrushes.value.scope === scope ? storedBrushes.value.ranges : {})
-  // A link can hold anything.
-  const brushes: Brushes = new Map(stored.filter(([, range]) => Array.isArray(range)))
-  const setBrushes = (next: [string, Range][]): void => {
+  const stored = storedBrushes.value.scope === scope ? storedBrushes.value.ranges : {}
+  const brushes = brushesOf([sweep.target, ...sweep.params], stored)
+  const setBrushes = (next: [string, Brush][]): void => {
     storedBrushes.value = { scope, ranges: Object.fromEntries(next) }
   }
   const x = sweep.params.find(({ name }) => name === view.value.param) ?? sweep.params[0]
@@ -131,9 +130,9 @@ function Panels({ sweep, scope }: { sweep: Sweep; scope: string }): JSX.Element 
   const params =
     chosen.length > 0 ? chosen : sweep.params.filter((param) => param === x || others.includes(param))
   const shared = { sweep, params, hovered, selected: brushedRuns([sweep.target, ...params], brushes) }
-  const brush = (column: string, range: Range | undefined): void => {
-    const rest = stored.filter(([other]) => other !== column)
-    setBrushes(range ? [...rest, [column, range]] : rest)
+  const brush = (column: string, next: Brush | undefined): void => {
+    const rest = [...brushes].filter(([other]) => other !== column)
+    setBrushes(next ? [...rest, [column, next]] : rest)
   }
   return (
     <div class="sweep-panels">
