@@ -22,6 +22,7 @@ import { statusPath } from '../ledger/run-paths.ts'
 import { readEdits } from '../query/edits.ts'
 import { readRun } from '../reader/run-summary.ts'
 import { findRun, listRuns, nameOf, noRuns, runsAmong, type FoundRun } from '../reader/find-run.ts'
+import { pageOf, viewOf } from '../ui/model/core-link.ts'
 import { fileSink, streamSink } from './io/sink.ts'
 import { managerOf } from './manage/index.ts'
 import { verdictOf } from '../reader/verdict.ts'
@@ -147,7 +148,7 @@ async function save(
       'name the runs to save',
     )
   }
-  if (all.length === 0) {
+  if (all.length === 0 && pageOf(viewOf(report?.link ?? '')) !== 'artifacts') {
     throw new RankzeroError('NO_SUCH_RUN', 'the view shows no run', 'open it, select runs and save it again')
   }
   const chosen = all.slice(-SAVED_RUNS_MAX)
@@ -167,7 +168,8 @@ async function save(
     if (omitted !== '') say(`the report ${omitted}; --media-limit sets the size limit`)
     if (path !== '-') {
       const size = `${(page.length / 1e6).toFixed(1)} MB`
-      say(`${plural(chosen.length, 'run')} saved to ${path} (${size}); open it in any browser`)
+      const what = chosen.length === 0 ? 'the view was' : plural(chosen.length, 'run')
+      say(`${what} saved to ${path} (${size}); open it in any browser`)
     }
   } catch (error) {
     sink.discard()

@@ -3,7 +3,7 @@
  *
  * A column is a run field such as `name`, or `param:<key>`, `metric:<name>` (the value assigned to the
  * summary, or else the declared best, or else the last), `last:<name>` or `summary:<key>`. Nested keys are
- * joined with dots.
+ * joined with dots. The dashboard adds `min:<name>` and `max:<name>`.
  */
 import { nearest } from '../record/nearest.ts'
 import { FILTER_QUOTED_CHARS_MAX } from './limits.ts'
@@ -42,9 +42,11 @@ export interface ListedRun {
   params: Record<string, unknown>
   /** Values that were assigned to `run.summary`. */
   summary?: Record<string, unknown>
+  /** The lowest and highest finite value of the metrics for which the dashboard has read them. */
+  extremes?: ReadonlyMap<string, { min: number; max: number }>
 }
 
-export type ColumnKind = 'field' | 'param' | 'metric' | 'last' | 'summary'
+export type ColumnKind = 'field' | 'param' | 'metric' | 'last' | 'summary' | 'min' | 'max'
 
 const FIELDS = new Map<string, (run: ListedRun) => unknown>([
   ['id', (run) => run.id ?? run.run],
@@ -86,7 +88,7 @@ const LATE_FIELDS = new Set(['key', 'user'])
 
 /** Splits a column into its kind and its name. */
 export function partsOf(column: string): { kind: ColumnKind; name: string } {
-  const prefix = /^(param|metric|last|summary):/.exec(column)
+  const prefix = /^(param|metric|last|summary|min|max):/.exec(column)
   if (prefix === null) return { kind: 'field', name: ALIASES.get(column) ?? column }
   return { kind: prefix[1] as ColumnKind, name: column.slice(prefix[0].length) }
 }
@@ -123,6 +125,7 @@ export function fieldOf(run: ListedRun, column: string): unknown {
   if (kind === 'field') return FIELDS.get(name)?.(run)
   if (kind === 'param') return flattened(run.params).get(name)
   if (kind === 'summary') return flattened(run.summary).get(name)
+  if (kind === 'min' || kind === 'max') return run.extremes?.get(name)?.[kind]
   const found = run.metrics.find(({ metric }) => metric === name)
   const assigned = kind === 'metric' ? assignedValue(run, name) : undefined
   if (assigned !== undefined) return assigned

@@ -173,7 +173,7 @@ export interface Line {
 /** `launch`: from 1 within its role; absent while no role was started twice. */
 export type PlacedLine = Line & Reached & { launch?: number }
 
-/** `GET api/step?run=…&metric=…&step=N` lists one for each rank. */
+/** `GET api/step?run=…&metric=…&step=N&since=M` lists one for each rank. */
 export interface RankValue {
   rank: number
   host: string
@@ -181,6 +181,9 @@ export interface RankValue {
   value: number | string
   /** ms since the epoch. */
   time: number
+  /** The median of its values from step `since` on, and of their changes. Absent without such values. */
+  usual?: number
+  noise?: number
 }
 
 export interface LinesWanted {

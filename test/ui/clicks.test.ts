@@ -11,7 +11,7 @@ import {
   type Steps,
 } from '../../lib/ui/model/core-pointer.ts'
 import { type Columns, cutOf, newColumns } from '../../lib/ui/model/core-series.ts'
-import { changesOf, differingRank, noiseBefore, outlierFirst } from '../../lib/ui/model/core-step.ts'
+import { changesOf, noiseBefore, outlierFirst } from '../../lib/ui/model/core-step.ts'
 import { random } from '../scenario/harness.ts'
 
 const [WIDTH, HEIGHT] = [200, 160]
@@ -66,7 +66,7 @@ it('a click on a spike or dip opens its tip, and highlights only a rank that dif
     if (width === 1) expect(await click(columns, tip, 10 + height / 5), `seed ${seed}`).toEqual([tip, tip])
     expect((await click(columns, tip - 16, 10))![0], `seed ${seed}`).toBeLessThan(tip)
     const values = rows[tip]!.map((value, rank) => ({ rank, value, host: '', time: 0 }))
-    const highlighted = differingRank(outlierFirst(values, 10).ranks, noiseBefore(columns, tip, true))
+    const highlighted = outlierFirst(values, 10, noiseBefore(columns, tip, true)).differing
     expect(highlighted?.rank, `seed ${seed}`).toBe(culprit)
   }
 })

@@ -16,7 +16,7 @@ let read: string
 
 /** For each route that changes anything, a request that does. They are sent in this order. */
 const changes = (): Record<string, object> => ({
-  '/api/set-viewer': { pinned: ['loss'] },
+  '/api/set-viewer': { values: { pinned: ['loss'] }, bases: {} },
   '/api/set-view': { name: 'shared', link: '#/runs' },
   '/api/edit': { run, name: 'changed' },
   '/api/remove': { run },

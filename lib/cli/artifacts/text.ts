@@ -7,6 +7,7 @@ import { labelerOf } from '../../artifact/core-projects.ts'
 import type { Storage } from '../../artifact/retention/core-storage.ts'
 import type { GcReport } from '../../artifact/retention/gc.ts'
 import { brief, count, plural } from '../../base/terminal.ts'
+import { validationFirst } from '../../reader/core-metric-order.ts'
 import { style, table } from '../io/output.ts'
 
 const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB']
@@ -29,8 +30,9 @@ export function versionsText(versions: readonly Version[], latest: ReadonlySet<s
   const rows = versions.map((one) => {
     const id = `${one.name}:${one.version}`
     const aliases = [...latest.has(id) ? ['latest'] : [], ...one.aliases]
-    const values = Object.entries(one.metrics).slice(0, VALUES_SHOWN)
-      .map(([name, value]) => `${name} ${brief(value)}`)
+    const names = validationFirst(Object.keys(one.metrics))
+    const values = names.slice(0, VALUES_SHOWN).map((name) => `${name} ${brief(one.metrics[name]!)}`)
+    if (names.length > VALUES_SHOWN) values.push(`${count(names.length - VALUES_SHOWN)} more in --json`)
     if (values.length > 0 && !one.metricsVerified) values.push('(unverified)')
     const state = one.state === 'complete' ? [] : [`incomplete: missing rank ${one.missing.join(', ')}`]
     if (one.abandoned) state.push('abandoned by a rewind')

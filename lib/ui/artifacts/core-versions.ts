@@ -1,6 +1,7 @@
 /** The columns, order and best rows of a table of versions. Pure. */
 import { isAbandoned } from '../../artifact/core-names.ts'
 import { collectionOf } from '../../artifact/core-projects.ts'
+import { isValidation, validationFirst } from '../../reader/core-metric-order.ts'
 import { VERSION_METRICS_SHOWN } from '../limits.ts'
 import { goalOf, type Goal } from '../model/core-best.ts'
 import { inSight } from '../model/core-list.ts'
@@ -10,14 +11,25 @@ import type { VersionColumn } from './types.ts'
 /** The metrics of each version, by its ID. */
 export type Figures = ReadonlyMap<string, ReadonlyMap<string, number>>
 
-/** Metrics with a declared goal come first. The others have a goal if their name implies one. */
-export function columnsOf(names: Iterable<string>, declared: ReadonlyMap<string, Goal>): VersionColumn[] {
-  const all = inSight(names).map((name) => ({ name, goal: declared.get(name) ?? goalOf([], name).goal }))
-  const others = all.filter(({ name }) => !declared.has(name))
-  const directed = others.toSorted((a, b) => Number(a.goal === null) - Number(b.goal === null))
-  return [all.filter(({ name }) => declared.has(name)), directed].flatMap((some) =>
-    some.slice(0, VERSION_METRICS_SHOWN),
-  )
+/**
+ * Metrics with a declared goal come first, and then validation. A name may imply a goal.
+ *
+ * @param most How many of the declared ones, and of the others.
+ */
+export function columnsOf(
+  names: Iterable<string>,
+  declared: ReadonlyMap<string, Goal>,
+  most: number = VERSION_METRICS_SHOWN,
+): VersionColumn[] {
+  const columnOf = (name: string) => ({ name, goal: declared.get(name) ?? goalOf([], name).goal })
+  const isUndirected = (name: string): number => Number(columnOf(name).goal === null)
+  const all = validationFirst(inSight(names).sort((a, b) => isUndirected(a) - isUndirected(b))).map(columnOf)
+  const decides = ({ name }: (typeof all)[number]): boolean => declared.has(name) || isValidation(name)
+  // The lowest training loss is usually that of the most overfitted version.
+  const hasBetter = all.some((one) => one.goal !== null && decides(one))
+  return [true, false]
+    .flatMap((isDeclared) => all.filter(({ name }) => declared.has(name) === isDeclared).slice(0, most))
+    .map((one) => ({ ...one, hasBest: decides(one) || !hasBetter }))
 }
 
 /**
@@ -44,10 +56,10 @@ export function bestVersions(
   const best = new Map<string, string[]>()
   const usable = entries.filter((entry) => entry.missing === '' && !isAbandoned(entry))
   for (const versions of Map.groupBy(usable, collectionOf).values()) {
-    for (const { name, goal } of columns) {
+    for (const { name, goal, hasBest } of columns) {
       const valueOf = ({ id }: Entry): number => figures.get(id)?.get(name) ?? NaN
       const values = new Set(versions.map(valueOf).filter(Number.isFinite))
-      if (goal === null || values.size < 2) continue
+      if (goal === null || !hasBest || values.size < 2) continue
       const winner = [...values].reduce((a, b) => Math[goal](a, b))
       for (const { id } of versions.filter((one) => valueOf(one) === winner))
         best.set(id, [...(best.get(id) ?? []), name])

@@ -1,6 +1,7 @@
 /** Answers what the page asks about artifacts, for the server and for a saved page. It only reads. */
 import { dirname, resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import { withBucketUrls } from '../../base/bucket-dir.ts'
 import { endsWithin } from '../../base/clock.ts'
 import { resolveReference, scopeOf } from '../../artifact/core-projects.ts'
 import { filesIn } from '../../artifact/oci/manifests.ts'
@@ -23,7 +24,7 @@ import { RunFiles, type RunFacts } from './run-files.ts'
 import { StorageCount, type Store } from './storage-count.ts'
 import type {
   ArtifactAnswers, ArtifactsAsked, Change, FileRow, Overview, Paged, Problem, StorageReport, VersionDetails,
-  VersionColumn, VersionRow, Versions,
+  VersionRow, Versions,
 } from './types.ts'
 
 export class ArtifactData {
@@ -35,7 +36,10 @@ export class ArtifactData {
   /** The files of the versions that were opened last, by digest: an open page asks again and again. */
   readonly #opened = new Map<string, FileRow[]>()
   #indexed: { catalog: Catalog; runs: RunFacts[]; lineages: Lineages } | null = null
-  #table: { catalog: Catalog; key: string; columns: VersionColumn[]; figures: Figures } | null = null
+  #table: { catalog: Catalog; key: string; figures: Figures } & Pick<Versions, 'columns' | 'omitted'> | null =
+    null
+  /** By digest. A browser shows no reason when a download breaks off, so the version's page does. */
+  readonly #failedDownloads = new Map<string | null, string>()
 
   constructor(source: RunSource) {
     this.#source = source
@@ -83,7 +87,26 @@ export class ArtifactData {
     if (sha256 === null || size === null || uri !== undefined)
       return { problem: `${entry.id} stores no such file` }
     const pieces = piecesOf(parent, { sha256, size })
-    return pieces === null ? { problem: 'the file is not in the store of this machine' } : { size, pieces }
+    if (pieces !== null) return { size, pieces: this.#watched(pieces, sha256) }
+    const problem = 'the file is not in the store of this machine'
+    this.#failedDownloads.set(sha256, problem)
+    return { problem }
+  }
+
+  async *#watched(pieces: AsyncGenerator<Uint8Array>, sha256: string): AsyncGenerator<Uint8Array> {
+    this.#failedDownloads.delete(sha256)
+    try {
+      for (;;) {
+        const next = await pieces.next().catch((error: unknown) => {
+          this.#failedDownloads.set(sha256, withBucketUrls(messageOf(error)))
+          throw error
+        })
+        if (next.done === true) return
+        yield next.value
+      }
+    } finally {
+      await pieces.return(undefined)
+    }
   }
 
   close(): void {
@@ -152,7 +175,9 @@ export class ArtifactData {
 
   #files(digest: string, asked: Paging): Paged<FileRow> | Problem {
     try {
-      return paged(this.#filesOf(digest), asked, ({ path }) => path)
+      const page = paged(this.#filesOf(digest), asked, ({ path }) => path)
+      const rows = page.rows.map((row) => ({ ...row, problem: this.#failedDownloads.get(row.sha256) }))
+      return { ...page, rows }
     } catch (error) {
       return { problem: messageOf(error) }
     }
@@ -185,24 +210,25 @@ export class ArtifactData {
       id, project, run, `step=${step}`, missing && 'incomplete', ...aliases,
       ...Object.entries(tags).map((tag) => tag.join('=')),
     ].join(' '))
-    const key = JSON.stringify([asked.show, asked.of, asked.filter])
+    const key = JSON.stringify([asked.show, asked.of, asked.filter, asked.all])
     // An open page asks every 2 s, and reading the metrics of thousands of versions takes a while.
     if (this.#table?.catalog !== catalog || this.#table.key !== key) {
       const newest = await this.#store.registry.valuesOf(pageOf(found, FIRST_PAGE).rows)
       const names = new Set(newest.flatMap(({ metrics }) => Object.keys(metrics)))
-      const columns = columnsOf(names, await this.#goalsOf(found))
+      const columns = columnsOf(names, await this.#goalsOf(found), asked.all ? Infinity : undefined)
       const figures = await this.#store.registry.figuresOf(found, columns.map(({ name }) => name))
-      this.#table = { catalog, key, columns, figures }
+      this.#table = { catalog, key, columns, figures, omitted: names.size - columns.length }
     }
-    const { columns, figures } = this.#table
+    const { columns, figures, omitted } = this.#table
     const best = bestVersions(found, columns, figures)
     const page = pageOf(sortVersions(found, asked.sort ?? '', figures), asked)
     const rows = page.rows.map((entry) => ({
       ...rowOf(entry),
-      metrics: Object.fromEntries(figures.get(entry.id) ?? []),
+      metrics: Object.fromEntries([...figures.get(entry.id) ?? []]
+        .map(([name, value]) => [name, Number.isFinite(value) ? value : String(value)])),
       bestIn: best.get(entry.id) ?? [],
     }))
-    return { ...page, rows, columns }
+    return { ...page, rows, columns, omitted }
   }
 
   /** As the runs of the newest versions have declared them. A run may have been deleted since. */

@@ -12,6 +12,8 @@ export interface ArtifactsAsked<Show extends keyof ArtifactAnswers = keyof Artif
   page: number
   /** Of a table of versions; see `sortVersions`. Default: the newest first. */
   sort?: string
+  /** That table has a column for each metric. */
+  all?: boolean
 }
 
 export interface ArtifactAnswers {
@@ -88,18 +90,23 @@ export interface VersionRow {
   bytes: number
   /** Ranks whose part is missing, as in `1-3,7`; '' for a complete version. */
   missing: string
-  metrics: Record<string, number>
+  /** A string is `NaN`, `Infinity` or `-Infinity`. */
+  metrics: Record<string, number | string>
 }
 
 export interface VersionColumn {
   /** A metric. */
   name: string
   goal: 'min' | 'max' | null
+  /** Whether its best version is marked. */
+  hasBest: boolean
 }
 
 /** `bestIn`: the columns in which a version is the best. */
 export interface Versions extends Paged<VersionRow & { bestIn: string[] }> {
   columns: VersionColumn[]
+  /** How many metrics have no column. */
+  omitted: number
 }
 
 export interface VersionDetails extends VersionRow {
@@ -118,6 +125,8 @@ export interface FileRow {
   sha256: string | null
   rank: number
   uri?: string
+  /** Why its last download has failed. */
+  problem?: string | undefined
 }
 
 /** A line of the audit. */

@@ -59,6 +59,8 @@ export interface View {
   rank: number | null
   /** Where the console begins; null: at its end. */
   step: number | null
+  /** Instead, the moment that it shows, in ms since the epoch. Metrics may count different steps. */
+  time: number | null
   /** What the map of ranks shows: `own`, `late` or `metric:<name>`; '': what tells most of this run. */
   map: string
   /** The Sweep page's target, its direction, and the plotted hyperparameter; '': the default. */
@@ -80,11 +82,14 @@ export interface View {
   mediaSteps: string[]
   /** The column of a table of artifact versions, as in `sort`; '': the newest is first. */
   versionSort: string
+  /** That table has a column for each metric. */
+  showsAllMetrics: boolean
 }
 
 export const USUAL: Readonly<View> = {
   rankGroup: '', labelBy: [], point: null, showsAbandoned: false, mediaSteps: [], versionSort: '',
-  ignoresOutliers: false, charts: [], patterns: [], span: null, rankRole: '',
+  ignoresOutliers: false, charts: [], patterns: [], span: null, rankRole: '', time: null,
+  showsAllMetrics: false,
   runs: [], tab: 'charts', chosen: [], filter: '', sort: '-startedAt', x: '', from: null, to: null,
   smooth: 0, isLog: false, rank: null, step: null, map: '', order: 'rank', artifact: null, page: 0,
   section: 'workspace', shown: [], runFilter: '', groupBy: '', showArchived: false,
@@ -122,6 +127,7 @@ export function linkOf(view: View): string {
   if (view.rankRole !== '' && rank !== null) more.set('role', view.rankRole)
   if (rank !== null) more.set('rank', String(rank))
   if (step !== null) more.set('step', String(step))
+  if (view.time !== null) more.set('time', String(view.time))
   if (map !== '') more.set('map', map)
   if (order !== USUAL.order) more.set('order', order)
   if (view.rankGroup !== '') more.set('ranks', view.rankGroup)
@@ -130,6 +136,7 @@ export function linkOf(view: View): string {
   if (view.showsAbandoned) more.set('abandoned', '1')
   for (const one of view.mediaSteps) more.append('media', one)
   if (view.versionSort !== '') more.set('versions', view.versionSort)
+  if (view.showsAllMetrics) more.set('all', '1')
   if (page !== 0) more.set('page', String(page + 1))
   const query = more.toString()
   return `#${pathOf(view)}${query === '' ? '' : `?${query}`}`
@@ -171,7 +178,7 @@ export function viewOf(link: string): View {
     x: more.get('x') || USUAL.x, from: number('from'), to: number('to'),
     smooth: Math.min(0.99, Math.max(0, number('smooth') ?? 0)), isLog: more.get('log') === '1',
     rank: number('rank'), step: number('step'), map: more.get('map') ?? '',
-    rankGroup: more.get('ranks') ?? '',
+    rankGroup: more.get('ranks') ?? '', time: number('time'), showsAllMetrics: more.get('all') === '1',
     labelBy: more.getAll('label'), point: parsePoint(more.get('point') ?? ''),
     ignoresOutliers: more.get('outliers') === '0', charts: more.getAll('chart').flatMap(parseOptions),
     patterns: more.getAll('pattern'), span: parseSpan(more.get('span') ?? ''),

@@ -100,13 +100,22 @@ export function fixedStyles(
   return styles
 }
 
-/** Groups take the styles in order, except those that have one in the report. */
+/**
+ * Groups take the styles that they have in the report, or else without the filter.
+ *
+ * @param unfiltered The groups of all runs of the project.
+ */
 export function withGroupStyles<Group extends { runs: Runs }>(
   groups: readonly Group[],
   report: Report,
   groupBy: string,
+  unfiltered: readonly { runs: Runs }[] = [],
 ): (Group & { style: number })[] {
-  const saved = new Map(report.groupBy === groupBy ? report.runs.map(([id, , style]) => [id, style]) : [])
+  const saved = new Map(
+    report.groupBy === groupBy
+      ? report.runs.map(([id, , style]) => [id, style])
+      : unfiltered.flatMap(({ runs }, style) => runs.map(({ id }) => [id, style] as const)),
+  )
   const [reserved, taken] = [new Set(saved.values()), new Set<number>()]
   let free = 0
   return groups.map((group) => {

@@ -36,7 +36,7 @@ function byImportance(runs: readonly RunLine[], params: readonly string[], metri
   const [targets, { goal }] = [scored.map((run) => Number(fieldOf(run, column))), goalOf(scored, metric)]
   const scoreOf = (name: string): number => {
     const values = scored.map((run) => fieldOf(run, `param:${name}`))
-    return isSeed(name) ? -1 : (importanceOf(name, values, targets, goal).score ?? 0)
+    return isSeed(name) ? -1 : (importanceOf(name, values, targets, goal, 0).score ?? 0)
   }
   const scores = new Map(params.map((name) => [name, scoreOf(name)]))
   return params.toSorted((a, b) => scores.get(b)! - scores.get(a)!)
@@ -48,6 +48,8 @@ export function inOrder(columns: readonly TableColumn[], order: readonly string[
   const queue = moved.values()
   return columns.map((column) => (moved.includes(column) ? queue.next().value! : column))
 }
+
+const extremesOf = (metric: string): string[] => [goalOf([], metric).goal ?? ['min', 'max']].flat()
 
 /** Every column besides the name that these runs can fill, in table order. */
 export function columnsOf(runs: readonly RunLine[]): TableColumn[] {
@@ -79,6 +81,7 @@ export function columnsOf(runs: readonly RunLine[]): TableColumn[] {
       others.filter((name) => !leading.includes(name)),
       common.slice(0, Math.max(1, TABLE_COLUMNS_FEW - declared.length)),
     ),
+    ...others.flatMap((name) => extremesOf(name).flatMap((kind) => named('Metrics', kind, [name], []))),
     field(
       'key',
       'Key',
@@ -130,6 +133,7 @@ export function nextSort(sort: string, column: string, runs: readonly RunLine[])
   if (sort === column) return `-${column}`
   if (sort === `-${column}`) return column
   const { kind, name } = partsOf(column)
+  if (kind === 'min' || kind === 'max') return kind === 'min' ? column : `-${column}`
   // Runs of earlier versions may not store their goal. Without runs, `goalOf` goes by the name.
   const isAscending =
     kind === 'metric' || kind === 'last' || kind === 'summary'
@@ -140,7 +144,7 @@ export function nextSort(sort: string, column: string, runs: readonly RunLine[])
 
 /** Whether group rows show the mean of a column. */
 export const isAveraged = (column: string): boolean =>
-  column === 'durationMs' || ['metric', 'last', 'summary'].includes(partsOf(column).kind)
+  column === 'durationMs' || !['field', 'param'].includes(partsOf(column).kind)
 
 /** The mean and sample standard deviation of the finite values in a column, and their number. */
 export const statisticsOf = (runs: readonly RunLine[], column: string): ReturnType<typeof meanAndStd> =>
@@ -187,6 +191,7 @@ function csvColumnsOf(runs: readonly RunLine[], column: string): CsvColumn[] {
     )
     return [...filled, last]
   }
+  if (kind === 'min' || kind === 'max') return [[`${name} (${kind})`, (run) => fieldOf(run, column)]]
   if (column === 'startedAt') {
     return [['started', ({ startedAt }) => (startedAt === null ? null : new Date(startedAt).toISOString())]]
   }

@@ -21,16 +21,6 @@ export function medianOf(values: Iterable<number>): number {
 const distance = (value: number, from: number): number =>
   Number.isFinite(value) ? Math.abs(value - from) || 0 : Number.MAX_VALUE
 
-/** Sorts by the distance from the median. Two ranks are equally far from it, so `earlier` takes its place. */
-export function outlierFirst(
-  values: readonly RankValue[],
-  earlier = NaN,
-): { ranks: RankValue[]; median: number } {
-  const median = medianOf(values.map(({ value }) => Number(value)))
-  const far = ({ value }: RankValue): number => distance(Number(value), values.length > 2 ? median : earlier)
-  return { ranks: values.toSorted((a, b) => far(b) - far(a) || a.rank - b.rank), median }
-}
-
 /**
  * The usual noise of one rank in the rows before `at`: the change from row to row. With only the lowest and
  * the highest rank, it is the distance between those two.
@@ -40,18 +30,50 @@ export function noiseBefore({ min, max }: Columns, at: number, hasAllRanks: bool
   return medianOf(changes.map(Math.abs))
 }
 
+export interface RankOrder {
+  /** Those that are farthest from their own earlier values come first. */
+  ranks: RankValue[]
+  median: number
+  /** The first rank, if it has departed from them and others have not, or clearly less. */
+  differing: RankValue | undefined
+}
+
 /**
- * The first rank, if it is farther from all others than they are from each other, and than noise explains.
+ * The median of the ranks cannot tell which have changed: most of them may have.
  *
- * @param ranks In the order of `outlierFirst`.
+ * @param earlier For ranks whose own earlier values are unknown: those of all ranks, or NaN.
+ * @param noise See `noiseBefore`. It is the least noise of any rank.
  */
-export function differingRank(ranks: readonly RankValue[], noise: number): RankValue | undefined {
-  const [value = NaN, ...rest] = ranks.map((one) => Number(one.value))
-  const others = rest.filter(Number.isFinite)
-  if (others.length === 0) return undefined
-  const [low, high] = [least(others), greatest(others)]
-  const gap = Math.max(low - value, value - high)
-  return !Number.isFinite(value) || gap > Math.max(high - low, MOVED * noise) ? ranks[0] : undefined
+export function outlierFirst(values: readonly RankValue[], earlier = NaN, noise = NaN): RankOrder {
+  const median = medianOf(values.map(({ value }) => Number(value)))
+  const floor = Math.max(noise || 0, medianOf(values.map((one) => one.noise ?? NaN)) || 0)
+  const scored = values
+    .map((one) => {
+      const usual = one.usual ?? (Number.isNaN(earlier) ? median : earlier)
+      const far = distance(Number(one.value), usual)
+      // Rounding must not move a constant.
+      const unit = Math.max(floor, one.noise ?? 0, 1e-6 * Math.abs(median) || 1e-12)
+      return { one, far, unit, score: Math.min(Number.MAX_VALUE, far / unit) }
+    })
+    .sort((a, b) => b.score - a.score || a.one.rank - b.one.rank)
+  const [first, last] = [scored[0], scored.at(-1)]
+  const ranks = scored.map(({ one }) => one)
+  if (first === undefined || last === undefined) return { ranks, median, differing: undefined }
+  // Among thousands of ranks, the noise of some is large, but it leaves no gap.
+  const hasGap = scored.some(({ score }, at) => {
+    const next = scored[at + 1]?.score ?? score
+    return score - next > Math.max(MOVED, next - last.score)
+  })
+  const isKnown = !Number.isNaN(noise) || !Number.isFinite(Number(first.one.value))
+  const differs = isKnown && hasGap && first.far - last.far > Math.max(MOVED * first.unit, last.far / MOVED)
+  return { ranks, median, differing: differs ? first.one : undefined }
+}
+
+/** What is usual for a rank, from its earlier values in order. */
+export function habitOf(earlier: readonly number[]): Pick<RankValue, 'usual' | 'noise'> {
+  const usual = medianOf(earlier)
+  const noise = medianOf(earlier.map((value, at) => Math.abs(value - (earlier[at - 1] ?? NaN))))
+  return { ...(!Number.isNaN(usual) && { usual }), ...(!Number.isNaN(noise) && { noise }) }
 }
 
 /** The merged and the single-rank extremes of a bucket. */

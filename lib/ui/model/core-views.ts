@@ -14,7 +14,7 @@ export interface SavedView {
   link: string
 }
 
-/** `GET api/viewer?id=…`. `POST api/set-viewer?id=…` replaces keys of `own`. */
+/** `GET api/viewer?id=…` */
 export interface ViewerAnswer {
   /** The one layout that earlier releases stored for all viewers. Each viewer starts from it. */
   initial: Layout
@@ -41,12 +41,14 @@ const PLACE: readonly (keyof View)[] = [
   'rank',
   'rankRole',
   'step',
+  'time',
   'map',
   'order',
   'rankGroup',
   'point',
   'mediaSteps',
   'versionSort',
+  'showsAllMetrics',
 ]
 
 /** The place of one view with the settings of another. */
@@ -112,3 +114,10 @@ export const withView = (
   link: string | null,
 ): Record<string, unknown> =>
   Object.fromEntries(Object.entries({ ...stored, [name]: link }).filter(([, one]) => one !== null))
+
+export const STALE_VIEW =
+  'someone has changed this view meanwhile, so it was not replaced; use another name, or replace it again'
+
+/** @param replaces The link that the author has seen under this name; null if none, undefined for any. */
+export const isStaleView = (stored: Record<string, unknown>, name: string, replaces: unknown): boolean =>
+  replaces !== undefined && Object.hasOwn(stored, name) && stored[name] !== replaces

@@ -3,6 +3,7 @@ import { computed } from '@preact/signals'
 import type { JSX } from 'preact'
 import { useEffect } from 'preact/hooks'
 import { pageOf, type View } from '../model/core-link.ts'
+import { ArchiveNotice } from './archive-notice.tsx'
 import { ArtifactsPage } from './artifacts/pages.tsx'
 import { CopyLink } from './copy-link.tsx'
 import { Keys } from './keys.tsx'
@@ -17,8 +18,10 @@ import { OpenPanel } from './side-panel.tsx'
 import { LinkedStep } from './step/panel.tsx'
 import { cachedView, client, dir, problem, runs, view } from './store.ts'
 import { SweepPage } from './sweep/sweep-page.tsx'
+import { followExtremes } from './table/extremes.ts'
 import { Search } from './toolbar.tsx'
 import { linkProblem } from './views/address.ts'
+import { hasUnsavedText } from './views/leaving.tsx'
 import { report } from './views/report.ts'
 import { TemporaryBar, ViewMenu } from './views/view-menu.tsx'
 import { Workspace } from './workspace/workspace.tsx'
@@ -43,6 +46,8 @@ export function App(): JSX.Element {
       }),
     [],
   )
+  useEffect(followExtremes, [])
+  useEffect(() => addEventListener('beforeunload', (event) => hasUnsavedText() && event.preventDefault()), [])
   return (
     <>
       <button type="button" class="skip" onClick={skipToContent}>
@@ -50,6 +55,7 @@ export function App(): JSX.Element {
       </button>
       <Header />
       <TemporaryBar />
+      <ArchiveNotice />
       {[cachedView, problem, linkProblem, storageProblem].flatMap(({ value }) => value || []).map((text) => (
         <p class="problem" role="alert" key={text}>
           {text}

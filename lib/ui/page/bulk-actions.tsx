@@ -1,12 +1,13 @@
 /** Tags, groups, archives or deletes the runs that are selected in the table. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { RemovalCheck } from '../model/core-manage.ts'
+import type { RemovalCheck, RunChange } from '../model/core-manage.ts'
 import type { RunLine } from '../types.ts'
+import { announceArchived } from './archive-notice.tsx'
 import { Dialog, opening } from './dialog.tsx'
 import { checkRemoval, editRun, removeRun, useAccess } from './manage.ts'
 import { errorText } from './request.ts'
-import { useTagEditor } from './run-dialogs.tsx'
+import { AssetsNote, foreignFilesNote, useTagEditor } from './run-dialogs.tsx'
 import { nameOf } from './run-name.tsx'
 import { go, view } from './store.ts'
 import { count } from './words.ts'
@@ -39,8 +40,8 @@ export function BulkActions({ runs }: Runs): JSX.Element | null {
 interface Props extends Runs {
   /** Such as `Tag`. */
   verb: string
-  /** Changes one run. Null: not ready yet. */
-  change: ((run: RunLine) => Promise<void>) | null
+  /** Reads the form once, and returns what changes one run. Null: not ready yet. */
+  prepare: (() => (run: RunLine) => Promise<void>) | null
   /** A remark beside a run, before anything is changed. */
   noteOf?: (run: RunLine) => string
   isDanger?: boolean
@@ -48,16 +49,17 @@ interface Props extends Runs {
 }
 
 /** A failure does not stop the other runs. The dialog then lists the failed ones, and can retry them. */
-function BulkDialog({ runs, verb, change, noteOf, isDanger = false, children }: Props): JSX.Element {
+function BulkDialog({ runs, verb, prepare, noteOf, isDanger = false, children }: Props): JSX.Element {
   const [failures, setFailures] = useState<ReadonlyMap<string, string> | null>(null)
   const [progress, setProgress] = useState('')
   const remaining = runs.filter(({ id }) => failures?.has(id) ?? true)
   const submit = async (isStopped: () => boolean): Promise<void> => {
+    const change = prepare!()
     const failed = new Map<string, string>()
     for (const [at, run] of remaining.entries()) {
       setProgress(`${count(at + 1)} of ${count(remaining.length)}…`)
       if (isStopped()) failed.set(run.id, '')
-      else await change!(run).catch((error: unknown) => failed.set(run.id, errorText(error)))
+      else await change(run).catch((error: unknown) => failed.set(run.id, errorText(error)))
     }
     setProgress('')
     if (failed.size === 0) return
@@ -69,7 +71,7 @@ function BulkDialog({ runs, verb, change, noteOf, isDanger = false, children }: 
   return (
     <Dialog
       title={`${verb} ${runCount(runs.length)}`}
-      submit={change && submit}
+      submit={prepare && submit}
       action={progress || (failures === null ? verb : 'Try again')}
       isDanger={isDanger}
     >
@@ -86,10 +88,12 @@ function BulkDialog({ runs, verb, change, noteOf, isDanger = false, children }: 
   )
 }
 
+const editing = (change: RunChange) => (run: RunLine) => editRun(run.id, change)
+
 function TagDialog({ runs }: Runs): JSX.Element {
   const { fields, change } = useTagEditor([...new Set(runs.flatMap(({ tags }) => tags))])
   return (
-    <BulkDialog runs={runs} verb="Tag" change={({ id }) => editRun(id, change())}>
+    <BulkDialog runs={runs} verb="Tag" prepare={() => editing(change())}>
       {fields}
     </BulkDialog>
   )
@@ -99,7 +103,7 @@ function GroupDialog({ runs }: Runs): JSX.Element {
   const box = useRef<HTMLInputElement>(null)
   const shared = runs.every(({ group }) => group === runs[0]!.group) ? runs[0]!.group : null
   return (
-    <BulkDialog runs={runs} verb="Group" change={({ id }) => editRun(id, { group: box.current!.value })}>
+    <BulkDialog runs={runs} verb="Group" prepare={() => editing({ group: box.current!.value })}>
       <label>
         Group name
         <input ref={box} defaultValue={shared ?? ''} spellcheck={false} />
@@ -112,9 +116,15 @@ function GroupDialog({ runs }: Runs): JSX.Element {
 const deselect = (id: string): void => go({ chosen: view.peek().chosen.filter((other) => other !== id) })
 
 function ArchiveDialog({ runs, archived }: Runs & { archived: boolean }): JSX.Element {
-  const change = ({ id }: RunLine): Promise<void> => editRun(id, { archived }).then(() => deselect(id))
+  const done: RunLine[] = []
+  const change = async (run: RunLine): Promise<void> => {
+    await editRun(run.id, { archived })
+    deselect(run.id)
+    if (run.archived !== archived) done.push(run)
+    if (archived) announceArchived([...done])
+  }
   return (
-    <BulkDialog runs={runs} verb={archived ? 'Archive' : 'Unarchive'} change={change}>
+    <BulkDialog runs={runs} verb={archived ? 'Archive' : 'Unarchive'} prepare={() => change}>
       {archived && <p>Archived runs keep their data. To list them, filter by archived:true.</p>}
     </BulkDialog>
   )
@@ -130,7 +140,8 @@ function DeleteDialog({ runs }: Runs): JSX.Element {
     if (check === undefined) return ''
     if ('refused' in check) return check.refused
     if (check.linkTo !== null) return `Only a symbolic link is deleted. The run at ${check.linkTo} is kept.`
-    return check.undelivered ? `Its undelivered data will be lost, unless you run rankzero sync ${id}.` : ''
+    const lost = `Its undelivered data will be lost, unless you run rankzero sync ${id}.`
+    return `${foreignFilesNote(check)} ${check.undelivered ? lost : ''}`.trim()
   }
   const change = async (run: RunLine): Promise<void> => {
     if ('refused' in checks!.get(run.id)!) {
@@ -143,8 +154,9 @@ function DeleteDialog({ runs }: Runs): JSX.Element {
     deselect(run.id)
   }
   return (
-    <BulkDialog runs={runs} verb="Delete" change={checks && change} noteOf={noteOf} isDanger>
+    <BulkDialog runs={runs} verb="Delete" prepare={checks && (() => change)} noteOf={noteOf} isDanger>
       <p>This permanently deletes their metrics and logs. Their artifact versions and forks are kept.</p>
+      {checks?.values().some((one) => 'keepsAssets' in one) && <AssetsNote />}
     </BulkDialog>
   )
 }

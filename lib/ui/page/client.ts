@@ -30,7 +30,7 @@ export interface Client {
   map(run: string, metric: string, basis: Basis): Promise<RankMap | null>
   lines(run: string, asked: LinesAsked): Promise<LinesAnswer>
   /** Null: not saved. */
-  rankValues(run: string, metric: string, step: number): Promise<RankValue[] | null>
+  rankValues(run: string, metric: string, step: number, since: number): Promise<RankValue[] | null>
   counts(run: string, asked: CountsAsked): Promise<CountsAnswer>
   artifacts<Show extends keyof ArtifactAnswers>(
     asked: ArtifactsAsked<Show>,
@@ -53,9 +53,9 @@ export const served: Client = {
     json('run-changes', { since, metric, columns: metric && 1, next: isNext ? 1 : null }),
   status: (run, isBrief) => json('status', { run, brief: isBrief ? 1 : null }),
   lines: (run, asked) => json('console', { run, ...asked }),
-  rankValues: (run, metric, step) => json('step', { run, metric, step }),
+  rankValues: (run, metric, step, since) => json('step', { run, metric, step, since }),
   counts: (run, asked) => json('counts', { run, ...asked }),
-  artifacts: (asked) => json('artifacts', { ...asked }),
+  artifacts: (asked) => json('artifacts', { ...asked, all: String(asked.all) }),
   hasArtifact: () => true,
   media: (run, asked) => json('media', { run, ...asked }),
   assetUrl: (run, sha256) => `api/asset?${new URLSearchParams({ run, sha256 })}`,

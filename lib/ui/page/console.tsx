@@ -32,8 +32,8 @@ const tailAfter = (size: number): number | null => UI_TAIL_LINES.find((one) => o
 
 /** The lines of the next larger tail around the start of this one, and the place of that start. */
 async function readEarlier(run: string, tail: number): Promise<{ found: LinesAnswer; place: number }> {
-  const all = { text: '', rank: null, first: 0, step: null, most: MOST }
-  const around = (await client.lines(run, { ...all, tail, most: 1 })).lines[0]?.time ?? 0
+  const all = { text: '', rank: null, first: null, step: null, most: MOST }
+  const around = (await client.lines(run, { ...all, first: 0, tail, most: 1 })).lines[0]?.time ?? 0
   for (;;) {
     const found = await client.lines(run, { ...all, tail: tailAfter(tail), around })
     const place = found.first + found.lines.findIndex(({ time }) => time >= around)
@@ -44,10 +44,10 @@ async function readEarlier(run: string, tail: number): Promise<{ found: LinesAns
 /** Those that the view asks for, as they come. */
 function useLines(run: string): Lines {
   const answer = useMemo(() => signal<LinesAnswer | null>(null), [run])
-  const { filter, rank, step } = view.value
-  const first = useMemo(() => signal<number | null>(null), [run, filter, rank, step])
+  const { filter, rank, step, time } = view.value
+  const first = useMemo(() => signal<number | null>(null), [run, filter, rank, step, time])
   // A search, a rank and a step need the whole log.
-  const isPlain = filter === '' && rank === null && step === null
+  const isPlain = filter === '' && rank === null && step === null && time === null
   const tail = useMemo(() => signal(isPlain ? tailAfter(0) : null), [first])
   const target = useRef<number | null>(null)
   const activeTail = useRef(tail)
@@ -68,7 +68,7 @@ function useLines(run: string): Lines {
     const load = async (): Promise<void> => {
       for (let isPart = true; isPart && shown < Infinity;) {
         const [request, at] = [++requests, first.peek()]
-        const asked = { text: filter, rank, first: at, step, tail: tail.peek(), most: MOST }
+        const asked = { text: filter, rank, first: at, step, around: time, tail: tail.peek(), most: MOST }
         const found = await client.lines(run, asked)
         if (request < shown || asked.tail !== tail.peek()) return
         shown = request
@@ -89,18 +89,19 @@ function useLines(run: string): Lines {
       clearTimeout(timer)
       for (const one of stop) one()
     }
-  }, [run, filter, rank, step])
+  }, [run, filter, rank, step, time])
   return { answer, first, target, loadEarlier }
 }
 
 export function Console({ run }: { run: string }): JSX.Element {
   const box = useRef<HTMLDivElement>(null)
-  const { step } = view.value
+  const { step, time } = view.value
+  const isAtEnd = step === null && time === null
   const { answer, first, target, loadEarlier } = useLines(run)
   const labels = useLineLabels(run, answer.value?.lines ?? [])
   const found = answer.value?.found ?? 0
   // Lines can differ in height only while all of them are rendered.
-  const wraps = found <= MOST && step === null
+  const wraps = found <= MOST && isAtEnd
   const height = Math.min(HEIGHT_PX_MAX, found * LINE_PX)
   const pxOf = (place: number): number => (found === 0 ? 0 : (place / found) * height)
   useEffect(() => {
@@ -110,13 +111,15 @@ export function Console({ run }: { run: string }): JSX.Element {
       target.current = null
       current.focus()
     } else if (current !== null && first.peek() === null) {
-      current.scrollTop = step === null ? current.scrollHeight : pxOf(answer.peek()?.first ?? 0)
+      const { first: begin = 0, lines = [] } = answer.peek() ?? {}
+      const before = lines.filter((line) => line.time < (time ?? -Infinity)).length
+      const margin = time === null ? 0 : current.clientHeight / 2
+      current.scrollTop = isAtEnd ? current.scrollHeight : pxOf(begin + before) - margin
     }
   }, [answer.value])
   const scroll = (): void => {
     const { scrollTop, clientHeight, scrollHeight } = box.current!
-    const isAtEnd = scrollTop + clientHeight >= scrollHeight - LINE_PX
-    if (isAtEnd && step === null) first.value = null
+    if (isAtEnd && scrollTop + clientHeight >= scrollHeight - LINE_PX) first.value = null
     else if (wraps) first.value = 0
     else if (height > 0) first.value = Math.max(0, Math.floor((scrollTop / height) * found) - MOST / 4)
   }
@@ -205,7 +208,7 @@ function LoadEarlier({ load }: { load: Lines['loadEarlier'] }): JSX.Element {
 
 function Summary(props: { run: string; answer: LinesAnswer } & Pick<Lines, 'loadEarlier'>): JSX.Element {
   const { run, answer, loadEarlier } = props
-  const { rank, rankRole, step } = view.value
+  const { rank, rankRole, step, time } = view.value
   const { found, total, isPart, isCut, hasEarlier } = answer
   return (
     <div class="bar">
@@ -225,6 +228,11 @@ function Summary(props: { run: string; answer: LinesAnswer } & Pick<Lines, 'load
       {step !== null && (
         <button type="button" class="sorted" onClick={() => go({ step: null })}>
           From <RunStepText run={run} role={rankRole || undefined} step={step} /> ✕
+        </button>
+      )}
+      {time !== null && (
+        <button type="button" class="sorted" onClick={() => go({ time: null })}>
+          Around {clock(time)} ✕
         </button>
       )}
     </div>

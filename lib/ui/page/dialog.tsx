@@ -32,6 +32,9 @@ export interface DialogProps {
   children?: ComponentChildren
 }
 
+const hasTypedText = (within: Element | null): boolean =>
+  [...(within?.querySelectorAll('textarea') ?? [])].some(({ value, defaultValue }) => value !== defaultValue)
+
 export function Dialog(props: DialogProps): JSX.Element {
   const { title, subject, submit, action = 'Save', isDanger = false, isWide, problem = '', children } = props
   const dialog = useRef<HTMLDialogElement>(null)
@@ -61,9 +64,11 @@ export function Dialog(props: DialogProps): JSX.Element {
   const keepKeys = (event: KeyboardEvent): void => {
     // The page's shortcuts do not apply inside a dialog.
     event.stopPropagation()
-    if (!isBusy || event.key !== 'Escape') return
-    event.preventDefault()
-    isStopped.current = true
+    if (event.key !== 'Escape') return
+    const hasText = hasTypedText(dialog.current)
+    if (isBusy || hasText) event.preventDefault()
+    if (isBusy) isStopped.current = true
+    else if (hasText) setError(`The text is not saved. Choose ${action}, or Cancel to discard it.`)
   }
   return (
     <dialog
@@ -72,7 +77,12 @@ export function Dialog(props: DialogProps): JSX.Element {
       aria-label={title}
       onKeyDown={keepKeys}
     >
-      <form onSubmit={onSubmit} aria-busy={isBusy}>
+      {/* The fields show what is being saved. Disabling them would take the focus from the dialog. */}
+      <form
+        onSubmit={onSubmit}
+        onBeforeInput={(event) => isBusy && event.preventDefault()}
+        aria-busy={isBusy}
+      >
         <h2>{title}</h2>
         {subject !== undefined && <p class="subject">{subject}</p>}
         {children}

@@ -44,7 +44,7 @@ function act(event: KeyboardEvent): void {
     const find = (selector: string): HTMLElement | null => document.querySelector(selector)
     ;(find('[data-search]') ?? find('input[type="search"]'))?.focus()
   } else if (key === 'Escape' && runs.length > 0)
-    go({ runs: [], filter: '', rank: null, step: null, tab: 'charts' })
+    go({ runs: [], filter: '', rank: null, step: null, time: null, tab: 'charts' })
   else if (key === 'Escape' && artifact !== null) go({ artifact: above(artifact), filter: '' })
   else if (key === 'c' && page === 'runs' && chosen.length > 0) go({ runs: chosen, filter: '' })
   else if (key === 'l' && hasCharts) go({ isLog: !isLog })

@@ -6,19 +6,20 @@ import { download } from './download.ts'
 import { Icon } from './icon.tsx'
 import { RunFilter } from './run-filter.tsx'
 import {
-  allRuns, baselineRun, filteredRuns, go, isLoaded, isPaging, noMatchHint, project, view,
+  allRuns, baselineRun, filteredRuns, go, isLoaded, isPaging, noMatchHint, projectRuns, view,
 } from './store.ts'
 import { GroupBy } from './sweep/group-by.tsx'
 import { ColumnPicker } from './table/column-picker.tsx'
+import { unreadExtremes } from './table/extremes.ts'
 import { Grid } from './table/grid.tsx'
 import { collapsed, columns, groups, openRuns, selected, sortedRuns } from './table/state.ts'
 import { count } from './words.ts'
 
 export function List(): JSX.Element {
   const listed = filteredRuns.value.length
-  const ofProject = allRuns.value.filter((run) => ['', run.project].includes(project.value))
+  const isLoading = isPaging.value || unreadExtremes.value > 0
   // A link or a saved view can also list runs of other projects.
-  const total = Math.max(listed, ofProject.length)
+  const total = Math.max(listed, projectRuns.value.length)
   return (
     <main class="list">
       <div class="bar">
@@ -32,14 +33,14 @@ export function List(): JSX.Element {
         <span class="run-count dim" role="status">
           {listed < total && `${count(listed)} of `}
           {count(total)} {total === 1 ? 'run' : 'runs'}
-          {isPaging.value && ', loading…'}
+          {isLoading && ', loading…'}
         </span>
         <div class="controls">
           <ColumnPicker />
           <button
             type="button"
             aria-label="Download CSV"
-            disabled={listed === 0 || isPaging.value}
+            disabled={listed === 0 || isLoading}
             onClick={downloadCsv}
           >
             <Icon name="download" /> CSV

@@ -4,9 +4,10 @@
  *
  * The server stores it under an ID in a cookie, because a browser's own storage is tied to the port. The
  * browser keeps each change until the server has it, so a reload loses none. For a viewer who may not write,
- * that is for good. A saved report keeps nothing.
+ * that is for good. Changes are merged with those of other tabs. A saved report keeps nothing.
  */
 import { batch, signal, type Signal } from '@preact/signals'
+import { mergedValues, type LayoutChange } from '../model/core-merge.ts'
 import { hasShapeOf, parseObject, type Layout, type ViewerAnswer } from '../model/core-views.ts'
 import { errorText, request } from './request.ts'
 
@@ -32,6 +33,8 @@ interface Known {
 export interface Temporary {
   /** '' unless it is a saved view. */
   name: string
+  /** What it was opened from, if that has a layout. */
+  link?: string
   layout: Layout
 }
 
@@ -44,7 +47,8 @@ export const storageProblem = signal('')
 
 const known = new Map<string, Known>()
 let own: Layout = {}
-let unsent: Layout = {}
+const NO_CHANGE: LayoutChange = { values: {}, bases: {} }
+let unsent = NO_CHANGE
 /** What the stored keys of the current project begin with. */
 let prefix = ''
 let viewerId = ''
@@ -62,9 +66,10 @@ export function preference<Value>(key: string, initial: Value): Signal<Value> {
     known.set(key, one)
     one.value.subscribe((now) => {
       if (now === one.recorded) return
+      const before = one.recorded
       one.recorded = now
       const shown = temporaryFor(key)
-      if (shown === null) changeOwn({ [key]: now })
+      if (shown === null) changeOwn({ values: { [key]: now }, bases: { [key]: before } })
       else temporary.value = { ...shown, layout: { ...shown.layout, [key]: now } }
     })
   }
@@ -112,23 +117,56 @@ export function showTemporary(next: Temporary | null): void {
 
 /** Replaces the viewer's own layout, and shows it. */
 export function replaceLayout(layout: Layout): void {
-  changeOwn({ ...Object.fromEntries(Object.keys(ownLayout()).map((key) => [key, null])), ...layout })
+  const cleared = Object.fromEntries(Object.keys(ownLayout()).map((key) => [key, null]))
+  changeOwn({ values: { ...cleared, ...layout }, bases: {} })
   showTemporary(null)
 }
 
-function changeOwn(values: Layout): void {
-  const change = Object.fromEntries(
-    Object.entries(values).map(([key, value]) => [COMMON.has(key) ? key : prefix + key, value]),
+/** One change that has the effect of two. */
+function combined(first: LayoutChange, second: LayoutChange): LayoutChange {
+  const bases = Object.entries({ ...second.bases, ...first.bases }).filter(([key]) =>
+    [first, second].every((one) => key in one.bases || !(key in one.values)),
   )
-  own = { ...own, ...change }
-  unsent = { ...unsent, ...change }
+  return {
+    values: { ...first.values, ...mergedValues(first.values, second) },
+    bases: Object.fromEntries(bases),
+  }
+}
+
+const localChange = (): LayoutChange => ({ values: readLocally('layout'), bases: readLocally('bases') })
+
+function writeLocalChange({ values, bases }: LayoutChange): void {
+  writeLocally('layout', values)
+  writeLocally('bases', bases)
+}
+
+function changeOwn({ values, bases }: LayoutChange): void {
+  const prefixed = (layout: Layout): Layout =>
+    Object.fromEntries(
+      Object.entries(layout).map(([key, value]) => [COMMON.has(key) ? key : prefix + key, value]),
+    )
+  const change = { values: prefixed(values), bases: prefixed(bases) }
+  own = { ...own, ...change.values }
+  unsent = combined(unsent, change)
   if (storage.peek() === null) return
+  const isLocal = storage.peek()?.isStored === false
   try {
-    writeLocally('layout', { ...readLocally('layout'), ...change })
+    writeLocalChange(combined(localChange(), change))
+    if (isLocal) queueMicrotask(() => adopt(readLocally('layout')))
   } catch (error) {
-    if (storage.peek()?.isStored === false) reportUnsaved(error)
+    if (isLocal) reportUnsaved(error)
   }
   void sendChanges()
+}
+
+/** Shows what merging has added. */
+function adopt(values: Layout): void {
+  const changed = Object.entries(values).filter(
+    ([key, one]) => JSON.stringify(one) !== JSON.stringify(own[key]),
+  )
+  if (changed.length === 0) return
+  own = { ...own, ...Object.fromEntries(changed) }
+  showTemporary(temporary.peek())
 }
 
 function reportUnsaved(error: unknown): void {
@@ -141,9 +179,9 @@ export async function syncPreferences(): Promise<void> {
   viewerId = identify()
   const { initial, own: served, isStored, scope } = await request<ViewerAnswer>(`viewer?id=${viewerId}`)
   storage.value = { isStored, scope }
-  unsent = { ...readLocally('layout'), ...unsent }
+  unsent = combined(localChange(), unsent)
   const earlier = isStored ? { ...earlierLayout(), ...initial } : { ...initial, ...earlierLayout() }
-  own = { ...earlier, ...served, ...unsent }
+  own = { ...earlier, ...served, ...mergedValues(served, unsent) }
   showTemporary(temporary.peek())
 }
 
@@ -173,7 +211,7 @@ function earlierLayout(): Layout {
 const localKey = (part: string): string => `rankzero:${storage.peek()?.scope}:${part}`
 
 /** What this browser has stored for this runs directory. */
-export function readLocally(part: 'layout' | 'views'): Record<string, unknown> {
+export function readLocally(part: 'layout' | 'bases' | 'views'): Record<string, unknown> {
   try {
     return parseObject(localStorage.getItem(localKey(part)) ?? '') ?? {}
   } catch {
@@ -182,24 +220,28 @@ export function readLocally(part: 'layout' | 'views'): Record<string, unknown> {
 }
 
 /** @throws If the browser's storage is blocked or full. */
-export const writeLocally = (part: 'layout' | 'views', value: object): void =>
+export const writeLocally = (part: 'layout' | 'bases' | 'views', value: object): void =>
   localStorage.setItem(localKey(part), JSON.stringify(value))
 
 /** One request at a time, so that an earlier value cannot overtake a later one. */
 async function sendChanges(): Promise<void> {
   const change = unsent
-  if (isSending || storage.peek()?.isStored !== true || Object.keys(change).length === 0) return
+  if (isSending || storage.peek()?.isStored !== true || Object.keys(change.values).length === 0) return
   isSending = true
-  unsent = {}
+  unsent = NO_CHANGE
   try {
-    await request(`set-viewer?id=${viewerId}`, change)
+    const { values } = await request<Pick<LayoutChange, 'values'>>(`set-viewer?id=${viewerId}`, change)
     storageProblem.value = ''
-    const local = Object.entries(readLocally('layout'))
-    const newer = local.filter(([key, value]) => JSON.stringify(value) !== JSON.stringify(change[key]))
-    if (newer.length < local.length) writeLocally('layout', Object.fromEntries(newer))
+    adopt(Object.fromEntries(Object.entries(values).filter(([key]) => !(key in unsent.values))))
+    const local = localChange()
+    const isSent = ([key]: [string, unknown]): boolean => key in change.values && !(key in unsent.values)
+    const left = (layout: Layout): Layout =>
+      Object.fromEntries(Object.entries(layout).filter((one) => !isSent(one)))
+    if (Object.entries(local.values).some(isSent))
+      writeLocalChange({ values: left(local.values), bases: left(local.bases) })
   } catch (error) {
     // If the server is away, the next sync tries again.
-    if (error instanceof TypeError) unsent = { ...change, ...unsent }
+    if (error instanceof TypeError) unsent = combined(change, unsent)
     else reportUnsaved(error)
     return
   } finally {

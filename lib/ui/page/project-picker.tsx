@@ -4,6 +4,7 @@ import { Icon } from './icon.tsx'
 import { Menu } from './menu.tsx'
 import { allRuns, project, showArchived } from './store.ts'
 import { openProject } from './views/address.ts'
+import { leaving } from './views/leaving.tsx'
 import { count } from './words.ts'
 
 /** The number of listed runs in each project, the most recently used project first. */
@@ -34,7 +35,12 @@ export function ProjectPicker(): JSX.Element {
 
 function Choices(): JSX.Element {
   const choice = (name: string, runs: number): JSX.Element => (
-    <button type="button" key={name} aria-current={name === project.value} onClick={() => openProject(name)}>
+    <button
+      type="button"
+      key={name}
+      aria-current={name === project.value}
+      onClick={leaving(() => openProject(name))}
+    >
       <bdi class="ellipsis spacer">{name || 'All projects'}</bdi>
       <small>{count(runs)}</small>
     </button>

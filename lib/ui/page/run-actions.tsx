@@ -2,6 +2,7 @@
 import type { JSX } from 'preact'
 import { useEffect } from 'preact/hooks'
 import type { RunLine } from '../types.ts'
+import { announceArchived } from './archive-notice.tsx'
 import { BestStepDialog } from './best-step.tsx'
 import { openDialog, opening } from './dialog.tsx'
 import { editRun, loadAccess, useAccess } from './manage.ts'
@@ -41,8 +42,9 @@ function Changes({ run }: { run: RunLine }): JSX.Element | null {
     )
   }
   const archive = (): void => {
-    editRun(run.id, { archived: run.archived !== true }).catch((error: unknown) =>
-      openDialog(<ArchiveFailure run={run} error={error} />),
+    editRun(run.id, { archived: run.archived !== true }).then(
+      () => announceArchived([run]),
+      (error: unknown) => openDialog(<ArchiveFailure run={run} error={error} />),
     )
   }
   return (

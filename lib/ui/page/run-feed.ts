@@ -43,7 +43,7 @@ const query = computed(() => {
   const chosen = Object.keys(columnChoices.value).filter((column) => columnChoices.value[column])
   const metrics = [...chosen, target]
     .map(partsOf)
-    .flatMap(({ kind, name }) => (kind === 'metric' || kind === 'last' ? name : []))
+    .flatMap(({ kind, name }) => (['field', 'param', 'summary'].includes(kind) ? [] : name))
   return JSON.stringify({ filter, sort, archived, metrics, project })
 })
 const charted = computed(() => {

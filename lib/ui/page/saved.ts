@@ -52,7 +52,8 @@ export function saved(): Client {
       const found = artifacts[artifactsKey(asked)] as ArtifactAnswers[Show] | Problem | undefined
       return found ?? { problem: 'This report includes only the newest versions that its runs used.' }
     },
-    hasArtifact: (of) => artifactsKey({ show: 'version', of }) in artifacts,
+    hasArtifact: (of) =>
+      (['overview', 'name', 'version'] as const).some((show) => artifactsKey({ show, of }) in artifacts),
     runs: async () => (await facts()).runs,
     status: async (run) => known((await facts()).status[run]),
     async series(runs, asked) {

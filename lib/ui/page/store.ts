@@ -52,15 +52,25 @@ export const showArchived = computed(() => view.value.showArchived)
 export const project = computed(() => view.value.project)
 export const sort = computed(() => view.value.sort)
 /** The run that tables show differences from. No filter hides it. */
-export const baselineRun = computed(() => runs.value.get(view.value.baseline))
+export const baselineRun = computed(() => allRuns.value.find(({ id }) => id === view.value.baseline))
 const isGrouped = computed(() => view.value.groupBy !== '')
 const linkedKey = computed(() =>
   JSON.stringify(view.value.runs.length > 0 ? view.value.runs : view.value.shown))
 /** The runs that the link names. */
 export const linked = computed(() => JSON.parse(linkedKey.value) as string[])
 
+/** By run; see table/extremes.ts. */
+export const extremes = signal<ReadonlyMap<string, NonNullable<RunLine['extremes']>>>(new Map())
+
+function withExtremes(run: RunLine): RunLine {
+  const own = extremes.value.get(run.id)
+  return own === undefined ? run : { ...run, extremes: own }
+}
+
 /** Every run, newest first. */
-export const allRuns = computed(() => newestFirst(runs.value.values()))
+export const allRuns = computed(() => newestFirst(runs.value.values().map(withExtremes)))
+export const projectRuns = computed(() =>
+  allRuns.value.filter((run) => ['', run.project].includes(project.value)))
 const filter = computed(() => parseFilter(runFilter.value, allRuns.value, showArchived.value))
 /** What is wrong with `View.runFilter`; '': it is valid. An invalid filter hides no run. */
 export const filterError = computed(() => filter.value.error === null ? ''

@@ -217,7 +217,8 @@ export class Answers {
         return json(await this.#data.lines(run, linesAsked(asked)))
       case '/api/step': {
         const step = Math.max(0, Math.floor(numberOf(asked, 'step', 0)))
-        return json(await this.#data.rankValues(run, asked.get('metric') ?? '', step))
+        const since = Math.max(0, Math.floor(numberOf(asked, 'since', step)))
+        return json(await this.#data.rankValues(run, asked.get('metric') ?? '', step, since))
       }
       case '/api/abandoned': {
         const { series, isPart } = await this.#data.abandoned(run, seriesAsked(asked))
@@ -387,6 +388,7 @@ function artifactsAsked(asked: URLSearchParams): ArtifactsAsked {
     filter: asked.get('filter') ?? '',
     page: numberOf(asked, 'page', 0),
     sort: asked.get('sort') ?? '',
+    all: asked.get('all') === 'true',
   }
 }
 

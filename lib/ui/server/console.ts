@@ -66,8 +66,8 @@ export class RunConsole implements Subscriber {
       const began = this.status.launches?.findLast(({ startedAt }) => startedAt <= time)?.startedAt ?? 0
       return end - earlier.length + earlier.findLastIndex((one) => one.step < wanted || one.time < began) + 1
     }
-    const wanted = around !== null ? placeAt(around) - (most >> 1)
-      : first ?? (step === null ? places.length - most : placeOfStep(step))
+    const wanted = first ?? (around !== null ? placeAt(around) - (most >> 1)
+      : step === null ? places.length - most : placeOfStep(step))
     const begin = Math.max(0, Math.min(places.length - 1, wanted))
     return {
       first: begin, found: places.length, total: lines.length, isPart,

@@ -149,8 +149,8 @@ export class RunData {
     return this.#of(run).reader.map(metric, basis)
   }
 
-  rankValues(run: Run, metric: string, step: number): Promise<RankValue[]> {
-    return this.#of(run).reader.rankValues(metric, step)
+  rankValues(run: Run, metric: string, step: number, since = step): Promise<RankValue[]> {
+    return this.#of(run).reader.rankValues(metric, [Math.min(since, step), step])
   }
 
   async counts(run: Run, asked: CountsAsked): Promise<CountsAnswer> {

@@ -93,9 +93,9 @@ export class RunReader {
     return { reachedBy, isPart: !isDone }
   }
 
-  async rankValues(metric: string, step: number): Promise<RankValue[]> {
+  async rankValues(metric: string, steps: StepRange): Promise<RankValue[]> {
     const view = (): StepView =>
-      this.#views.view(JSON.stringify(['step', metric, step]), () => new StepView(metric, [step, step]))
+      this.#views.view(JSON.stringify(['step', metric, steps]), () => new StepView(metric, steps))
     await this.#views.update(() => [view()])
     return view().values
   }

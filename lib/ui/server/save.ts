@@ -10,11 +10,13 @@ import { wallMs } from '../../base/clock.ts'
 import { ownFile } from '../../base/package.ts'
 import { redactDocument } from '../../record/redaction.ts'
 import { savedArtifacts } from '../artifacts/save.ts'
+import { metricOfAxis } from '../model/core-axis.ts'
 import { encodeMap, encodeSeries, type Sent } from '../model/core-frame.ts'
 import { thinned } from '../model/core-counts.ts'
 import { USUAL, viewOf, type View } from '../model/core-link.ts'
 import { earlyPart } from '../model/core-log-x.ts'
 import { shownBy } from '../model/core-rank-map.ts'
+import { withoutPaths } from '../model/core-report-paths.ts'
 import { NO_REPORT } from '../model/core-report.ts'
 import {
   ABANDONED_SERIES, countsKey, EARLY_SERIES, FACTS, mapPart, partId, SERIES, type SavedFacts,
@@ -58,7 +60,7 @@ async function partsOf(
   source: RunSource,
   data: RunData,
   media: SavedFacts['media'],
-  { x: chosenAxis, showsAbandoned }: View,
+  view: View,
 ): Promise<Map<string, Uint8Array>> {
   let runs = await data.runs(0)
   while (runs.isPart) runs = await data.runs(0)
@@ -91,33 +93,27 @@ async function partsOf(
     facts.counts[run.id] = Object.fromEntries(its)
   }
   const withArtifacts = all.map(({ id }) => id).filter((id) => facts.status[id]!.artifacts !== undefined)
-  if (withArtifacts.length > 0) facts.artifacts = await savedArtifacts(source, withArtifacts)
+  facts.artifacts = await savedArtifacts(source, withArtifacts, view)
   const series: Sent[] = []
   const early: Sent[] = []
   for (const run of all) {
     const saved = { ...(await savedSeries(data, run, namesOf.get(run.id)!, most)), most }
     for (const one of saved.early) early.push(one)
-    const axes = new Set([chosenAxis, ...facts.status[run.id]!.metrics.map(({ stepMetric }) => stepMetric)])
+    const declared = facts.status[run.id]!.metrics.map(({ stepMetric }) => stepMetric)
+    const axes = new Set([metricOfAxis(view.x) ?? undefined, ...declared])
     const valuesMax = SAVED_AXIS_VALUES_MAX / all.length
     for (const one of await withAxisValues(data, run, saved, axes, valuesMax)) series.push(one)
   }
   parts.set(SERIES, encodeSeries(series, false))
   parts.set(EARLY_SERIES, encodeSeries(early, false))
-  if (showsAbandoned)
+  if (view.showsAbandoned)
     parts.set(ABANDONED_SERIES, encodeSeries(await abandonedOf(data, all, namesOf, most), false))
   // A run may have been written to another directory than the one that it is read from.
   const dirs = [...all, ...Object.values(facts.status)].map(({ dir }) => dirname(dir))
   const buckets = Object.values(facts.status).flatMap(({ bucket }) => bucket?.url ?? [])
   // Runs that earlier versions stored were not redacted, and a report is made to be passed on.
-  const text = JSON.stringify(redactDocument(facts))
-  return parts.set(FACTS, Buffer.from(withoutPaths(text, [resolve(source.dir), ...dirs, ...buckets])))
-}
-
-/** Makes the paths below these directories relative, also within messages and log lines. */
-function withoutPaths(json: string, dirs: readonly string[]): string {
-  const paths = [...new Set(dirs)].filter((dir) => dir.length > 1).toSorted((a, b) => b.length - a.length)
-  const any = paths.map((dir) => RegExp.escape(JSON.stringify(dir).slice(1, -1))).join('|')
-  return paths.length === 0 ? json : json.replace(new RegExp(`(?:${any})(?![\\w-]|\\.\\w)`, 'g'), '.')
+  const shown = withoutPaths(redactDocument(facts), [resolve(source.dir), ...dirs, ...buckets])
+  return parts.set(FACTS, Buffer.from(JSON.stringify(shown)))
 }
 
 async function abandonedOf(

@@ -4,7 +4,7 @@ import { RankzeroError } from '../../base/errors.ts'
 import { parseFilter } from '../../reader/core-filter.ts'
 import { RUNS_VISIBLE_AT_FIRST } from '../limits.ts'
 import { groupRuns } from '../model/core-groups.ts'
-import { viewOf } from '../model/core-link.ts'
+import { pageOf, viewOf } from '../model/core-link.ts'
 import {
   fixedStyles,
   isFixed,
@@ -15,7 +15,7 @@ import {
   withGroupStyles,
   type Screen,
 } from '../model/core-report.ts'
-import { extrasOf, type SavedView } from '../model/core-views.ts'
+import { extrasOf, linkWithLayout, type SavedView } from '../model/core-views.ts'
 import { lineStyles, newestFirst, selectionOf, visibleOf } from '../model/core-workspace.ts'
 import type { RunLine } from '../types.ts'
 import { RunData } from './run-data.ts'
@@ -39,11 +39,10 @@ export function screenOf(link: string, runs: readonly RunLine[]): Screen {
   const report = reportOf(layout['report'])
   const named = view.runs.length > 0 ? view.runs : view.shown
   const { matches } = parseFilter(view.runFilter, all, view.showArchived)
+  const isOfProject = (run: RunLine): boolean => ['', run.project].includes(view.project)
   const listed = isFixed(report, view)
     ? runsOfReport(report, all, named)
-    : all.filter(
-        (run) => named.includes(run.id) || (['', run.project].includes(view.project) && matches(run)),
-      )
+    : all.filter((run) => named.includes(run.id) || (isOfProject(run) && matches(run)))
   const selection = named.length > 0 ? selectionOf(named) : storedSelection(layout)
   const visible = visibleOf(listed, selection, view.groupBy !== '', view.sort)
   const [ids, colors] = [new Set(visible.map(({ id }) => id)), RUNS_VISIBLE_AT_FIRST]
@@ -55,7 +54,8 @@ export function screenOf(link: string, runs: readonly RunLine[]): Screen {
     new Map(),
     fixed,
   )
-  const groups = withGroupStyles(groupRuns(listed, view.groupBy), report, view.groupBy)
+  const unfiltered = groupRuns(all.filter(isOfProject), view.groupBy)
+  const groups = withGroupStyles(groupRuns(listed, view.groupBy), report, view.groupBy, unfiltered)
   return { view, layout, listed, visible, styles, groups }
 }
 
@@ -71,8 +71,15 @@ export async function reportOfView(
   const link = isFixed(reportOf(extrasOf(saved.link).layout?.['report']), view)
     ? saved.link
     : reportLink(screenOf(saved.link, await linesOf(source)), saved.name, wallMs(), false)
+  if (pageOf(view) === 'artifacts') return { link: withoutRuns(link), runs: new Set() }
   const { runs } = reportOf(extrasOf(link).layout?.['report'])
   return { link, runs: new Set([...runs.map(([id]) => id), ...view.runs, view.baseline]) }
+}
+
+/** The Artifacts page shows no run, so its report must not name those of the workspace. */
+function withoutRuns(link: string): string {
+  const report = { ...reportOf(extrasOf(link).layout?.['report']), runs: [] }
+  return linkWithLayout({ ...viewOf(link), baseline: '' }, { report })
 }
 
 async function linesOf(source: RunSource): Promise<RunLine[]> {

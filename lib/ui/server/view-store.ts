@@ -6,8 +6,12 @@ import { errnoOf } from '../../base/errors.ts'
 import { readOwn } from '../../base/files.ts'
 import { replaceFile } from '../../base/temporary.ts'
 import { LAYOUT_BYTES_MAX, SAVED_VIEWS_BYTES_MAX } from '../limits.ts'
+import { mergedValues, type LayoutChange } from '../model/core-merge.ts'
 import {
+  hasShapeOf,
+  isStaleView,
   parseObject,
+  STALE_VIEW,
   type SavedView,
   type ViewerAnswer,
   viewsIn,
@@ -45,10 +49,7 @@ export class ViewStore {
       }
       case '/api/set-viewer':
         if (!VIEWER_ID.test(id)) return { status: 400, why: 'the viewer ID must be 32 hexadecimal digits' }
-        return withBody(request, (change) => {
-          const layout = { ...this.#read(`viewer-${id}`, LAYOUT_BYTES_MAX), ...change }
-          return this.#write(`viewer-${id}`, layout, LAYOUT_BYTES_MAX, 'the layout')
-        })
+        return withBody(request, (body) => this.#setViewer(`viewer-${id}`, body))
       case '/api/views': {
         const json = this.views()
         return json === null ? this.#damaged() : { json }
@@ -66,7 +67,16 @@ export class ViewStore {
     return stored && viewsIn(stored)
   }
 
-  #setView({ name, link }: Record<string, unknown>): WriteAnswer {
+  #setViewer(part: string, body: Record<string, unknown>): WriteAnswer {
+    if (!hasShapeOf<LayoutChange>(body, { values: {}, bases: {} }))
+      return { status: 400, why: 'the request needs the objects values and bases' }
+    const stored = this.#read(part, LAYOUT_BYTES_MAX) ?? {}
+    const values = mergedValues(stored, body)
+    const answer = this.#write(part, { ...stored, ...values }, LAYOUT_BYTES_MAX, 'the layout')
+    return 'json' in answer ? { json: { values } } : answer
+  }
+
+  #setView({ name, link, replaces }: Record<string, unknown>): WriteAnswer {
     if (typeof name !== 'string' || !(link === null || (typeof link === 'string' && link.startsWith('#/')))) {
       return { status: 400, why: 'the request needs a name, and a link that starts with #/ or is null' }
     }
@@ -74,6 +84,7 @@ export class ViewStore {
     if (why !== null) return { status: 400, why }
     const stored = this.#read('views', SAVED_VIEWS_BYTES_MAX)
     if (stored === null) return this.#damaged()
+    if (isStaleView(stored, name, replaces)) return { status: 409, why: STALE_VIEW }
     return this.#write('views', withView(stored, name, link), SAVED_VIEWS_BYTES_MAX, 'the saved views')
   }
 
@@ -110,8 +121,9 @@ async function withBody(
   request: IncomingMessage,
   answer: (body: Record<string, unknown>) => WriteAnswer,
 ): Promise<WriteAnswer> {
-  const text = await readBody(request, LAYOUT_BYTES_MAX)
-  if (text === null) return { status: 413, why: `the request body exceeds ${LAYOUT_BYTES_MAX} bytes` }
+  // A change comes with what it replaces.
+  const text = await readBody(request, 2 * LAYOUT_BYTES_MAX)
+  if (text === null) return { status: 413, why: `the request body exceeds ${2 * LAYOUT_BYTES_MAX} bytes` }
   const body = parseObject(text)
   return body === null ? { status: 400, why: 'the request body is not a JSON object' } : answer(body)
 }

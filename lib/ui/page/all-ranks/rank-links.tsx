@@ -18,7 +18,10 @@ export function RankLinks(props: { run: string; rank: number; role?: string; ste
         </button>
       )}
       {hasLogs === true && (
-        <button type="button" onClick={() => go({ tab: 'console', rank, rankRole, step, filter: '' })}>
+        <button
+          type="button"
+          onClick={() => go({ tab: 'console', rank, rankRole, step, time: null, filter: '' })}
+        >
           Rank {rank} logs
           {step !== null && (
             <>

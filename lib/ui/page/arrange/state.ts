@@ -13,6 +13,8 @@ export const hiddenCharts = preference<string[]>('hiddenCharts', [])
 export const chartColumns = preference<number>('chartColumns', 0)
 /** The ID of the section whose title and text are being edited. */
 export const edited = signal('')
+/** By section: what is typed so far. A filter or a search can take the form off the page meanwhile. */
+export const drafts = signal<ReadonlyMap<string, Pick<ChartSection, 'title' | 'text'>>>(new Map())
 
 export interface Placed {
   section: ChartSection

@@ -12,14 +12,14 @@ interface Props<Show extends keyof ArtifactAnswers> {
 
 /** Its parent gives it a new `key` when `show` or `of` changes. */
 export function Answer<Show extends keyof ArtifactAnswers>({ show, of, children }: Props<Show>): JSX.Element {
-  const { filter, page, versionSort: sort } = view.value
+  const { filter, page, versionSort: sort, showsAllMetrics: all } = view.value
   const [answer, setAnswer] = useState<ArtifactAnswers[Show] | Problem | null>(null)
   useEffect(() => {
     let [isWanted, isLoading] = [true, false]
     const load = async (): Promise<void> => {
       isLoading = true
       // The frame of the page says it when the server does not answer.
-      const got = await client.artifacts({ show, of, filter, page, sort }).catch(() => null)
+      const got = await client.artifacts({ show, of, filter, page, sort, all }).catch(() => null)
       if (isWanted && got !== null) setAnswer(got)
       isLoading = false
     }
@@ -28,7 +28,7 @@ export function Answer<Show extends keyof ArtifactAnswers>({ show, of, children 
       isWanted = false
       stop()
     }
-  }, [filter, page, sort])
+  }, [filter, page, sort, all])
   if (answer === null) return <p class="legend">Loading artifacts…</p>
   return 'problem' in answer ? <p class="problem">{answer.problem}</p> : children(answer)
 }

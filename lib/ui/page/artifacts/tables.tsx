@@ -108,7 +108,7 @@ type Listed = VersionTable['rows'][number]
 
 function metricColumn({ name, goal }: VersionColumn, rows: readonly Listed[]): Column<Listed> {
   const valueOf = ({ metrics }: Listed): number | null =>
-    Object.hasOwn(metrics, name) ? (metrics[name] ?? NaN) : null
+    Object.hasOwn(metrics, name) ? Number(metrics[name] ?? NaN) : null
   const format = distinctFormat([rows.flatMap((row) => valueOf(row) ?? [])], [0, 0], name)
   const label = `${goal === 'min' ? 'Lowest' : 'Highest'} of these versions`
   const cell = (row: Listed, value = valueOf(row)): ComponentChildren =>
@@ -132,7 +132,8 @@ export function Versions({ title, versions }: { title: string; versions: Version
   // A version records the metrics of its step, which may include the exact value of the axis.
   const stepCell = (row: VersionRow): JSX.Element => {
     const x = Object.entries(row.metrics).find(([name]) => name === labels.name)?.[1]
-    return <StepCell labels={labels} of={stepOfVersion(row)} text={x === undefined ? x : numberText(x)} />
+    const text = x === undefined ? x : numberText(Number(x))
+    return <StepCell labels={labels} of={stepOfVersion(row)} text={text} />
   }
   const byProject: Column<VersionRow>[] = [['project', ({ project }) => project, 'short']]
   const columns: Column<Listed>[] = [
@@ -148,8 +149,14 @@ export function Versions({ title, versions }: { title: string; versions: Version
     ['files', ({ files }) => count(files), 'number'],
     ['size', ({ bytes }) => size(bytes), 'number', '-bytes'],
   ]
+  const { showsAllMetrics } = view.value
+  const toggle = !client.isSaved && (versions.omitted > 0 || showsAllMetrics) && (
+    <button type="button" onClick={() => go({ showsAllMetrics: !showsAllMetrics })}>
+      {showsAllMetrics ? 'Fewer metrics' : `All metrics (${count(versions.omitted)} more)`}
+    </button>
+  )
   return (
-    <Section title={title} note={<Pager {...versions} />}>
+    <Section title={title} note={<><Pager {...versions} /> {toggle}</>}>
       <Table rows={versions.rows} columns={columns} />
     </Section>
   )

@@ -1,5 +1,6 @@
 /** One version: where it came from, its values and its files. */
 import type { JSX } from 'preact'
+import { validationFirst } from '../../../reader/core-metric-order.ts'
 import { commandLine } from '../../../record/command-line.ts'
 import type { FileRow, VersionDetails } from '../../artifacts/types.ts'
 import { inSight } from '../../model/core-list.ts'
@@ -15,7 +16,7 @@ const DIGEST_CHARS = 12
 const digestOf = (sha256: string | null): JSX.Element | string =>
   sha256 === null ? '–' : <code title={sha256}>{sha256.slice(0, DIGEST_CHARS)}</code>
 
-function pathCell(version: string, { path, uri }: FileRow): JSX.Element {
+function pathCell(version: string, { path, uri, problem }: FileRow): JSX.Element {
   if (uri !== undefined || client.isSaved)
     return (
       <>
@@ -24,9 +25,12 @@ function pathCell(version: string, { path, uri }: FileRow): JSX.Element {
       </>
     )
   return (
-    <a href={`api/artifact-file?${new URLSearchParams({ version, path })}`} title="Download" download>
-      {path}
-    </a>
+    <>
+      <a href={`api/artifact-file?${new URLSearchParams({ version, path })}`} title="Download" download>
+        {path}
+      </a>
+      {problem !== undefined && <p class="field-error" role="alert">The download failed: {problem}</p>}
+    </>
   )
 }
 
@@ -60,7 +64,7 @@ export function VersionPage(version: VersionDetails): JSX.Element {
           <div class="beside">
             <Values
               title="Metrics"
-              rows={inSight(Object.keys(metrics)).map((m) => [m, String(metrics[m])])}
+              rows={validationFirst(inSight(Object.keys(metrics))).map((m) => [m, String(metrics[m])])}
             />
             <Values title="Metadata" rows={noted} />
           </div>

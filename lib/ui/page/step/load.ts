@@ -82,7 +82,7 @@ export async function loadSpot(point: Point, isStale: () => boolean): Promise<Sp
   const around: Steps = [Math.max(0, step - ROWS_BEFORE * gap), lastStep + ROWS_BEFORE * gap]
   const [[near], all, axis] = await Promise.all([
     seriesOf(run, [metric], around, isStale, 8 * ROWS_BEFORE),
-    step === lastStep ? client.rankValues(run, metric, step) : null,
+    step === lastStep ? client.rankValues(run, metric, step, around[0]) : null,
     loadAxis(chartedRun(run), [metric], [step, lastStep]),
   ])
   const columns = near?.columns ?? own

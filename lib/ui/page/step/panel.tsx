@@ -5,7 +5,7 @@ import { findingLine, isOffChart } from '../../../record/finding-text.ts'
 import { stepsText } from '../../model/core-axis.ts'
 import type { View } from '../../model/core-link.ts'
 import { loggedStepOf } from '../../model/core-moments.ts'
-import { differingRank, outlierFirst } from '../../model/core-step.ts'
+import { outlierFirst } from '../../model/core-step.ts'
 import type { Moment, RankValue } from '../../types.ts'
 import { capitalized } from '../all-ranks/text.ts'
 import { startsLaunch, useLineLabels } from '../console.tsx'
@@ -103,11 +103,10 @@ function Parts({ spot }: { spot: Spot }): JSX.Element {
     run,
     metric,
     role: rankRole = '',
-    step,
     around: [from, to],
   } = spot
-  const { ranks, median } = outlierFirst(spot.ranks, spot.earlier)
-  const [chosen, choose] = useState<RankValue | undefined>(differingRank(ranks, spot.noise))
+  const { ranks, median, differing } = outlierFirst(spot.ranks, spot.earlier, spot.noise)
+  const [chosen, choose] = useState<RankValue | undefined>(differing)
   const { rank, time } = chosen ??
     ranks.toSorted((a, b) => a.rank - b.rank)[0] ?? { rank: 0, time: spot.time }
   const [runs, zoomed] = [[run], { runs: [run], from, to }]
@@ -119,7 +118,7 @@ function Parts({ spot }: { spot: Spot }): JSX.Element {
       <Part
         title={`Logs of rank ${rank}`}
         link="All logs"
-        to={{ runs, tab: 'console', rank, rankRole, step: spot.previous ?? step }}
+        to={{ runs, tab: 'console', rank, rankRole, step: null, time: Math.round(time) }}
       >
         <Lines spot={spot} rank={rank} time={time} />
       </Part>

@@ -28,8 +28,7 @@ export function RankValues({
   const finite = ranks.flatMap(({ value }) => (typeof value === 'number' ? value : []))
   const [low, high] = [least(finite, 0), greatest(finite, 0)]
   const share = (length: number): string => cssPercent(length / (high - low || 1))
-  const order = `farthest from ${ranks.length > 2 ? 'it' : 'earlier values'} first`
-  const summary = `Median of ${count(ranks.length)} ranks: ${formatValue(median, metric)}; ${order}`
+  const summary = `Median of ${count(ranks.length)} ranks: ${formatValue(median, metric)}; most changed first`
   const isRange = lastStep > step
   const limit = isRange
     ? 'The lowest and the highest value of any rank in these steps. A report has no finer data.'

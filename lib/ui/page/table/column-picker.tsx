@@ -1,6 +1,7 @@
 /** The menu that shows and hides columns of the run table. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import { partsOf } from '../../../reader/core-filter-fields.ts'
 import { TABLE_NAMES_SHOWN } from '../../limits.ts'
 import { parseSearch } from '../../model/core-search.ts'
 import { Menu } from '../menu.tsx'
@@ -66,7 +67,7 @@ function Choices(): JSX.Element {
                   onChange={() => choose({ ...columnChoices.value, [id]: !shown.has(id) })}
                 />
                 <span class="ellipsis">{title}</span>
-                {id.startsWith('last:') && <small>last</small>}
+                {/^(last|min|max):/.test(id) && <small>{partsOf(id).kind}</small>}
               </label>
             ))}
             {more > 0 && <p>Search to find {count(more)} more.</p>}

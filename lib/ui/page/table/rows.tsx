@@ -18,7 +18,6 @@ import { highlighting, labelOfRun, nameOf, RunName, spokenNameOf } from '../run-
 import { baselineRun, filteredRuns, go, toggleBaseline, view } from '../store.ts'
 import { count, dateTime, formatDuration, formatValue, since } from '../words.ts'
 import {
-  areSelected,
   collapsed,
   columns,
   moveColumn,
@@ -45,14 +44,18 @@ const alignmentOf = (column: string): string =>
   NUMERIC_FIELDS.has(column) || partsOf(column).kind !== 'field' ? 'number' : ''
 
 function Selector({ runs, label }: { runs: readonly RunLine[]; label: string }): JSX.Element {
-  const isAll = areSelected(runs)
+  const isAll = runs.every(({ id }) => selected.value.has(id))
   return (
     <input
       type="checkbox"
       checked={isAll}
       indeterminate={!isAll && runs.some(({ id }) => selected.value.has(id))}
       aria-label={label}
-      onChange={() => toggleSelected(runs)}
+      onChange={({ currentTarget }) => {
+        // The click has checked the box, even if the limit leaves some runs unselected.
+        Object.assign(currentTarget, { checked: isAll, indeterminate: false })
+        toggleSelected(runs)
+      }}
     />
   )
 }
@@ -60,7 +63,8 @@ function Selector({ runs, label }: { runs: readonly RunLine[]; label: string }):
 function noteOf(column: string): string {
   const best = winners.value.get(column)
   if (best !== undefined) return kindLabel(best)
-  return { field: '', param: 'config', metric: '', last: 'last', summary: 'summary' }[partsOf(column).kind]
+  const { kind } = partsOf(column)
+  return kind === 'field' || kind === 'metric' ? '' : kind === 'param' ? 'config' : kind
 }
 
 const COLUMN_TYPE = 'application/x-rankzero-column'
@@ -189,7 +193,7 @@ function ColumnDelta({
   if (baselineRun.value === undefined || kind === 'field' || kind === 'param') return null
   const { goal } = winners.value.get(column) ?? goalOf([baselineRun.value], name)
   const from = baselineValue(column, run)
-  return <Delta {...{ value, from, name, goal }} run={kind === 'last' ? run : undefined} />
+  return <Delta {...{ value, from, name, goal }} run={kind === 'summary' ? undefined : run} />
 }
 
 interface RowProps {

@@ -89,7 +89,7 @@ export const winners = computed(() => {
 export const selected = computed(() => new Set(view.value.chosen.filter((id) => runs.value.has(id))))
 
 /** Whether selecting these runs again would change nothing. */
-export const areSelected = (some: readonly RunLine[]): boolean =>
+const areSelected = (some: readonly RunLine[]): boolean =>
   some.slice(0, RUNS_VISIBLE_MAX).every(({ id }) => selected.value.has(id))
 
 /** Selects the runs, up to the number that the workspace can draw, or deselects them if they are selected. */

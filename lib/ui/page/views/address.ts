@@ -2,7 +2,7 @@
  * Decides whose view an address shows. The viewer's own settings follow them from page to page. A link with
  * other settings opens a temporary view, so that neither it nor later changes replace the viewer's own.
  */
-import { batch, signal } from '@preact/signals'
+import { batch, computed, signal } from '@preact/signals'
 import { linkOf, USUAL, viewOf, type View } from '../../model/core-link.ts'
 import { extrasOf, settingsOf, withSettings, type SavedView } from '../../model/core-views.ts'
 import { selectionOf } from '../../model/core-workspace.ts'
@@ -39,8 +39,9 @@ function withOwnSettings(place: View): View {
   return { ...withSettings(place, fits ? own : USUAL), project: place.project }
 }
 
-/** Why a link's saved view was not opened; '': it was. */
-export const linkProblem = signal('')
+const unopened = signal<{ why: string; shown: View } | null>(null)
+/** Why a link's saved view was not opened, until the viewer goes on; '': it was. */
+export const linkProblem = computed(() => (unopened.value?.shown === view.value ? unopened.value.why : ''))
 
 /** Opens the address once the viewer's layout has arrived. Later calls retry storing its changes. */
 export async function syncView(): Promise<void> {
@@ -63,7 +64,6 @@ export function followAddress(): void {
 
 async function openAddress(isLoad: boolean): Promise<void> {
   const [entry, asked] = [history.state as HistoryEntry | null, viewOfLocation()]
-  linkProblem.value = ''
   if (entry !== null) {
     // Back returns to a page, not to the settings of that time.
     return show(isLoad || entry.temporary !== null ? asked : withOwnSettings(asked), entry.temporary)
@@ -86,15 +86,15 @@ async function openByName(name: string): Promise<void> {
   await loadSavedViews().catch((error: unknown) => (why = errorText(error)))
   const found = savedViews.peek().find((one) => one.name === name)
   if (found !== undefined) return openLink(found, 'replaceState')
-  linkProblem.value = `Cannot open the view “${name}”, so this is your own: ${why}.`
   show(withOwnSettings(USUAL), null)
+  unopened.value = { why: `Cannot open the view “${name}”, so this is your own: ${why}.`, shown: view.peek() }
 }
 
 const selectionIn = ({ shown }: View): object => (shown.length > 0 ? { selection: selectionOf(shown) } : {})
 
 export function openLink({ name, link }: SavedView, how: 'pushState' | 'replaceState' = 'pushState'): void {
   const next = viewOf(link)
-  show(next, { name, layout: { ...extrasOf(link).layout, ...selectionIn(next) } }, how, link)
+  show(next, { name, link, layout: { ...extrasOf(link).layout, ...selectionIn(next) } }, how, link)
 }
 
 function show(

@@ -1,7 +1,14 @@
 /** Named views. The server stores them for all viewers; readers keep theirs in the browser. */
 import { signal } from '@preact/signals'
 import { reportLink } from '../../model/core-report.ts'
-import { viewsIn, whyNotViewName, withView, type SavedView } from '../../model/core-views.ts'
+import {
+  isStaleView,
+  STALE_VIEW,
+  viewsIn,
+  whyNotViewName,
+  withView,
+  type SavedView,
+} from '../../model/core-views.ts'
 import { readLocally, shownLayout, storage, writeLocally } from '../preferences.ts'
 import { request } from '../request.ts'
 import { styles } from '../run-colours.ts'
@@ -32,15 +39,25 @@ export async function loadSavedViews(): Promise<void> {
   }
 }
 
-async function store(name: string, link: string | null, isLocal: boolean): Promise<void> {
+async function store(
+  name: string,
+  link: string | null,
+  isLocal: boolean,
+  replaces?: string | null,
+): Promise<void> {
   const why = whyNotViewName(name)
   if (why !== null) throw new Error(why)
+  if (isLocal && isStaleView(readLocally('views'), name, replaces)) throw new Error(STALE_VIEW)
   if (isLocal) writeLocally('views', withView(readLocally('views'), name, link))
-  else await request('set-view', { name, link })
+  else await request('set-view', { name, link, replaces })
 }
 
-/** Saves what is shown now, in place of any view of that name. */
-export async function saveView(name: string, followsFilter: boolean): Promise<SavedView> {
+/** Saves what is shown now. `replaces`: see `isStaleView`. */
+export async function saveView(
+  name: string,
+  followsFilter: boolean,
+  replaces: string | null,
+): Promise<SavedView> {
   if (!followsFilter && (!isLoaded.peek() || isPaging.peek())) {
     throw new Error('the runs are still loading, so the view was not saved; try again when all are listed')
   }
@@ -56,7 +73,7 @@ export async function saveView(name: string, followsFilter: boolean): Promise<Sa
     groups: listedGroups.peek(),
   }
   const link = reportLink(screen, name, Date.now(), followsFilter)
-  await store(name, link, savesLocally())
+  await store(name, link, savesLocally(), replaces)
   return { name, link }
 }
 

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { reportOf } from '../../model/core-report.ts'
-import { extrasOf, linkToSaved } from '../../model/core-views.ts'
+import { extrasOf, linkToSaved, STALE_VIEW } from '../../model/core-views.ts'
 import { Copied } from '../copy-link.tsx'
 import { Dialog, opening } from '../dialog.tsx'
 import { Icon } from '../icon.tsx'
@@ -12,6 +12,7 @@ import { errorText } from '../request.ts'
 import { client, hasFixedRuns, isLoaded, runs } from '../store.ts'
 import { count, dateTime } from '../words.ts'
 import { keepView, openLink, returnToOwnView, showDefaultView } from './address.ts'
+import { leaving } from './leaving.tsx'
 import { listAllRuns, report } from './report.ts'
 import {
   deleteView,
@@ -45,10 +46,10 @@ function Items(): JSX.Element {
   const shown = temporary.value
   return (
     <>
-      <button type="button" aria-current={shown === null} onClick={() => shown && returnToOwnView()}>
+      <button type="button" aria-current={shown === null} onClick={leaving(() => shown && returnToOwnView())}>
         My view
       </button>
-      <button type="button" onClick={showDefaultView}>
+      <button type="button" onClick={leaving(showDefaultView)}>
         Default view
       </button>
       <hr />
@@ -86,7 +87,7 @@ function Item({ saved }: { saved: ListedView }): JSX.Element {
         class="item"
         title={name}
         aria-current={temporary.value?.name === name}
-        onClick={() => openLink(saved)}
+        onClick={leaving(() => openLink(saved))}
       >
         <bdi class="ellipsis">{name}</bdi>
         {isLocal && <small>this browser</small>}
@@ -106,8 +107,16 @@ function SaveDialog(): JSX.Element {
   const exists = replaced !== undefined
   const [choice, setChoice] = useState<boolean | null>(null)
   const follows = choice ?? (exists && reportOf(extrasOf(replaced.link).layout?.['report']).query === '')
+  const [isWarned, setWarned] = useState(false)
   const submit = async (): Promise<void> => {
-    const saved = await saveView(name, follows)
+    const opened = temporary.peek()
+    const isOpened = exists && opened?.name === name && !isWarned
+    const saved = await saveView(name, follows, (isOpened ? opened.link : replaced?.link) ?? null).catch(
+      async (error: unknown) => {
+        if (errorText(error) === STALE_VIEW) await loadSavedViews().then(() => setWarned(true))
+        throw error
+      },
+    )
     if (temporary.peek() !== null) openLink(saved, 'replaceState')
   }
   return (
@@ -197,7 +206,7 @@ export function TemporaryBar(): JSX.Element | null {
       <button type="button" title="Replace your own settings and layout with these" onClick={keepView}>
         Make it my view
       </button>
-      <button type="button" onClick={returnToOwnView}>
+      <button type="button" onClick={leaving(returnToOwnView)}>
         Back to my view
       </button>
     </section>

@@ -3,15 +3,18 @@ import { groupRuns } from '../../model/core-groups.ts'
 import { withGroupStyles } from '../../model/core-report.ts'
 import { styleOfGroup } from '../run-colours.ts'
 import { labelBy } from '../run-name.tsx'
-import { filteredRuns, groupBy, visibleRuns } from '../store.ts'
+import { filteredRuns, groupBy, projectRuns, visibleRuns } from '../store.ts'
 import { report } from '../views/report.ts'
 
-/** The groups of the listed runs; empty without grouping. Hiding runs changes no group's colour. */
+const unfiltered = computed(() => groupRuns(projectRuns.value, groupBy.value))
+
+/** The groups of the listed runs; empty without grouping. Hiding or filtering runs changes no color. */
 export const listedGroups = computed(() =>
   withGroupStyles(
     groupRuns(filteredRuns.value, groupBy.value, labelBy.value),
     report.value,
     groupBy.value,
+    unfiltered.value,
   ).map((group) => ({ ...group, ...styleOfGroup(group.style) })),
 )
 

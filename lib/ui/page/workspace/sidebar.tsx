@@ -113,6 +113,7 @@ function SortBy({ metrics }: { metrics: readonly string[] }): JSX.Element {
         {[...offered].map((one) => (
           <option key={one} value={one}>
             {titles.get(one) ?? partsOf(one).name}
+            {/^(min|max):/.test(one) && ` (${partsOf(one).kind})`}
           </option>
         ))}
       </select>
