@@ -51,7 +51,9 @@ it('shows which hyperparameter matters in one click', async () => {
   expect(await page.getByLabel('Target').inputValue()).toBe('metric:val/error')
   expect(await page.getByLabel('Direction').inputValue()).toBe('min')
   // Ranks 0-3 against 4-7 leave squares of 10 within the levels, out of 42: 1 - (10 / 6) / (42 / 7).
-  expect(await textsOf('.importance li:first-child :is(.name, small, b)')).toEqual(['lr', 'Best: 0.1', '72%'])
+  // Each parameter separates eight runs like this in 2 of 70 orders, which is over 5% for all of them.
+  const first = await textsOf('.importance li:first-child :is(.name, small, b)')
+  expect(first).toEqual(['lr', 'May be chance', '72%'])
   expect(await textsOf('.scatter .title')).toEqual(['lr (log scale)', 'val/error'])
   expect((await ranked())[0]).toBe('lr0.1-h128-s1')
 })

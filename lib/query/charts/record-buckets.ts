@@ -1,6 +1,6 @@
 /** Buckets computed from records: for steps that the pyramid does not hold, and to build it. */
 import { present, valueAt } from '../../base/assert.ts'
-import { greatest } from '../../base/extremes.ts'
+import { wallMs } from '../../base/clock.ts'
 import { SEAL_AFTER_MS } from '../../base/limits.ts'
 import type { Ledger } from '../../ledger/index.ts'
 import type { Family, Metric } from '../../state/model.ts'
@@ -113,7 +113,7 @@ function* fillFamily(
   const winners = winnersOf(all, countedIn(all, family, history.timeline))
   const { expected, sealed } = rowPlanOf(history, family.metrics[0]!, winners)
   const { steps } = winners
-  if (sealedOnly) reopenRetrained(history, family, winners, { expected, sealed })
+  if (sealedOnly) reopenRetrained(family, winners, { expected, sealed })
   for (const fold of folds) {
     const {
       metric,
@@ -145,13 +145,12 @@ function* fillFamily(
  * counts as open for as long as a new row would wait for the others.
  */
 function reopenRetrained(
-  { members }: History,
   { shapes, cuts }: Family,
   { records, steps, starts, of, at }: Order,
   { expected, sealed }: Pick<ReturnType<typeof rowPlanOf>, 'expected' | 'sealed'>,
 ): void {
   if (cuts === null && shapes.every(({ launches }) => launches.size < 2)) return
-  const now = greatest(members.recent.map(({ lastTime, clock }) => (lastTime ?? -Infinity) + clock.offset))
+  const now = wallMs()
   for (let row = 0; row < steps.length; row++) {
     const first = valueAt(starts, row)
     if (valueAt(starts, row + 1) - first >= valueAt(expected, row)) continue
