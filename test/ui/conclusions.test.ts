@@ -4,12 +4,15 @@ import { describe, expect, it } from 'vitest'
 import { identityOf } from '../../lib/reader/core-params.ts'
 import { filtered } from '../../lib/ui/artifacts/core-paging.ts'
 import { goalOf } from '../../lib/ui/model/core-best.ts'
-import { importanceOf } from '../../lib/ui/model/core-importance.ts'
+import { importanceFor } from '../../lib/ui/model/core-importance.ts'
 import { newColumns } from '../../lib/ui/model/core-series.ts'
 import { smoothed } from '../../lib/ui/model/core-smoothing.ts'
 import { movesOf } from '../../lib/ui/model/core-step.ts'
 import { targetsOf } from '../../lib/ui/model/core-sweep.ts'
 import type { RunLine } from '../../lib/ui/types.ts'
+
+const importanceOf = (name: string, values: unknown[], targets: number[], goal: 'min' | 'max' | null) =>
+  importanceFor(targets, goal, 1)(name, values)
 
 describe('importance', () => {
   it('finds an optimum in the middle', () => {

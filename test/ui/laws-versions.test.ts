@@ -3,6 +3,7 @@ import { expect, it } from 'vitest'
 import { VersionMetrics } from '../../lib/aggregator/artifacts/version-metrics.ts'
 import type { Registry } from '../../lib/artifact/registry.ts'
 import type { MetricsUpdate } from '../../lib/artifact/types.ts'
+import { VersionValues } from '../../lib/query/versions/version-values.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { columnsOf } from '../../lib/ui/artifacts/core-versions.ts'
 import { Random } from '../sim/random.ts'
@@ -22,7 +23,7 @@ it.each(Array.from({ length: 80 }, (_, seed) => seed))(
     }
     // On their own counter, such steps name other values.
     if (style.validation === 'epoch' && style.version === 'next epoch') style.version = 'epoch'
-    if (style.validation === 'batch' && style.version.endsWith('epoch')) style.savesFirst = false
+    const offset = style.validation === 'batch' && style.version.endsWith('epoch') ? random.below(2) : 0
     const ranks = launchOf(random.between(1, 2), 1000)
     const [saver, desk] = [ranks[0]!, newDesk()]
     const metrics = new VersionMetrics('r', desk.ledger, desk.state)
@@ -48,7 +49,8 @@ it.each(Array.from({ length: 80 }, (_, seed) => seed))(
       const last = (epoch + 1) * style.batches - 1
       for (let batch = epoch * style.batches; batch <= last; batch++) log({ 'train/loss': batch }, batch)
       const val = epoch === 2 ? NaN : -epoch - 1
-      const validate = (): void => log({ 'val/loss': val }, style.validation === 'epoch' ? epoch : last, 1)
+      const validate = (): void =>
+        log({ 'val/loss': val }, style.validation === 'epoch' ? epoch : last + offset, 1)
       if (!style.savesFirst) validate()
       const step = { epoch, 'next epoch': epoch + 1, batch: last, default: null }[style.version]
       const call = {
@@ -96,3 +98,37 @@ it('shows validation first, marks no training metric beside it, and can show all
   ])
   expect(columnsOf(names, new Map(), Infinity)).toHaveLength(names.length)
 })
+
+it.each([
+  ['logs and then saves', false, [{ val: 0 }, { val: 1 }, { val: 2 }]],
+  ['saves and then logs', true, [{}, {}, {}]],
+])(
+  'a script that %s once per epoch, by another step, never gets earlier values',
+  (_, savesFirst, expected) => {
+    const [[saver], desk] = [launchOf(1, 1000), newDesk()]
+    const log = (epoch: number) => saver!.train(epoch, epoch, () => ({ val: epoch }))
+    const parts = [0, 1, 2].map((epoch) => {
+      if (!savesFirst) log(epoch)
+      saver!.say(
+        Kind.artifact,
+        { name: 'net', type: 'model', step: 500 * (epoch + 1), call: 0, path: '/net' },
+        ++saver!.time,
+      )
+      const part = {
+        of: saver!.instance,
+        seq: saver!.seq,
+        list: { size: 1, sha256: String(epoch).repeat(64) },
+      }
+      if (savesFirst) log(epoch)
+      return part
+    })
+    desk.join(saver!).take(saver!)
+    for (const part of parts) desk.note('part', part)
+    for (const [version, due] of desk.drain().state.artifacts.due(true).entries())
+      desk.note('version', { ...due, version })
+    const values = new VersionValues(desk.ledger, desk.state)
+    expect([...desk.state.savedSteps.saves].map(([step, [save]]) => values.of(save!, step).metrics)).toEqual(
+      expected,
+    )
+  },
+)

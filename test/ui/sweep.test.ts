@@ -2,11 +2,14 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { brushedRuns, brushesOf } from '../../lib/ui/model/core-brush.ts'
-import { importanceOf } from '../../lib/ui/model/core-importance.ts'
+import { importanceFor } from '../../lib/ui/model/core-importance.ts'
 import { linkOf, USUAL, viewOf } from '../../lib/ui/model/core-link.ts'
 import { scaleOf } from '../../lib/ui/model/core-sweep-scale.ts'
 import { sweepOf, targetsOf } from '../../lib/ui/model/core-sweep.ts'
 import type { RunLine } from '../../lib/ui/types.ts'
+
+const importanceOf = (name: string, values: unknown[], targets: number[], goal: 'min' | 'max' | null) =>
+  importanceFor(targets, goal, 1)(name, values)
 
 const range = (length: number) => Array.from({ length }, (_, at) => at)
 const sum = (values: number[]) => values.reduce((a, b) => a + b, 0)

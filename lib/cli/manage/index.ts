@@ -135,7 +135,7 @@ export const rmCommand = (exit: Exit): Command =>
     .option('-y, --yes', 'Do not ask for confirmation; required without a terminal')
     .option(
       '--json',
-      'Print one JSON object per deleted run: run, dir, name, undelivered, linkTo, foreignFiles',
+      'Print one JSON object per deleted run: run, dir, name, undelivered, linkTo, any foreignFiles',
     )
     .addHelpText('after', '\nExample:\n  rankzero rm latest')
     .action(async (runs: string[], flags: Flags) => {

@@ -5,7 +5,7 @@
 import { greatest, least } from '../../base/extremes.ts'
 import { correctedTime, type Moment } from '../../state/metadata/saved-steps.ts'
 import { launchOf, rankOf, type Family, type Member, type Stretch } from '../../state/model.ts'
-import { axesOf } from '../../state/rewinds/axes.ts'
+import { axesOf, isAutomatic } from '../../state/rewinds/axes.ts'
 import { passOf } from '../../state/rewinds/passes.ts'
 import { stretchesOf } from '../rewind/core-scope.ts'
 
@@ -67,6 +67,10 @@ export class Trace {
     )
   }
 
+  get length(): number {
+    return this.#stretches.reduce((sum, { steps }) => sum + steps.countBetween(-1, steps.top), 0)
+  }
+
   /** Infinity if there is none. */
   ceiling(step: number): number {
     return least(this.#stretches.map(({ steps }) => steps.ceiling(step)))
@@ -88,6 +92,16 @@ export class Trace {
     }
     return low
   }
+}
+
+/** The script's most frequent metrics, which show that training goes on. Automatic ones are written late. */
+export function trainingOf({ families }: Counter, save: Moment): Trace {
+  const lengths = families.map((family) => (isAutomatic(family) ? 0 : new Trace([family], save).length))
+  const most = greatest(lengths)
+  return new Trace(
+    families.filter((_, at) => SLACK * (lengths[at] ?? 0) > most),
+    save,
+  )
 }
 
 /** A counter at the moment of a save. `position` is -1 before its first value. */

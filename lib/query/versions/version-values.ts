@@ -1,11 +1,20 @@
 /** Reads the metrics of artifact versions (docs/contributing/merging.md#metrics-of-a-version). */
 import type { Ledger } from '../../ledger/index.ts'
 import type { State } from '../../state/index.ts'
-import type { Moment, Save } from '../../state/metadata/saved-steps.ts'
+import { correctedTime, type Moment, type Save } from '../../state/metadata/saved-steps.ts'
 import type { Family } from '../../state/model.ts'
+import { isAutomatic } from '../../state/rewinds/axes.ts'
 import { passOf } from '../../state/rewinds/passes.ts'
 import { ARTIFACT_METRICS_MAX } from '../limits.ts'
-import { counterOfStep, countersOf, passAt, SLACK, Trace, type Standing } from './core-counters.ts'
+import {
+  counterOfStep,
+  countersOf,
+  passAt,
+  SLACK,
+  Trace,
+  trainingOf,
+  type Standing,
+} from './core-counters.ts'
 import { compare } from './core-step-metrics.ts'
 import { StepMetrics } from './step-metrics.ts'
 
@@ -21,6 +30,19 @@ export const finiteOnly = (metrics: Record<string, number>): Record<string, numb
 
 /** Steps that stay in memory. The search for a version reads about this many. */
 const STEPS_KEPT = 64
+
+/** Each takes a read of the ledger, and a job with ever new names has as many as metrics. */
+const LATEST_STEPS_MAX = 32
+/** A shorter pause before a save shows no training. */
+const TRAINING_MS_MIN = 1000
+
+/** The step of a family's value, or -1, and whether a later one may replace it. Null: it has none. */
+type Latest = { step: number; mayFollow: boolean } | null
+
+/** Where the training metrics stood at a save, and their first record after it. */
+interface Training extends Pick<Standing, 'trace' | 'position'> {
+  resumed: Moment | undefined
+}
 
 /** It keeps what it has read, so use it only while the state does not change. */
 export class VersionValues {
@@ -60,45 +82,60 @@ export class VersionValues {
   }
 
   /** The families whose counter the step is not on, each with the step of its value; null if it has none. */
-  #offCounter(
-    name: string,
-    by: Moment,
-    step: number,
-  ): Map<Family, { step: number; mayFollow: boolean } | null> {
+  #offCounter(name: string, by: Moment, step: number): Map<Family, Latest> {
     const { families } = this.#state.inside().metrics
     const counters = countersOf(
       families.values().filter(({ role }) => role === by.member.launch?.role),
       by,
     )
     const [only, second] = counters
-    const isPlain = only === undefined || (only.top <= SLACK * (step + 1) && step <= only.top + 1)
-    if (second === undefined && isPlain) return new Map()
+    const isPlain = only !== undefined && only.top <= SLACK * (step + 1) && step <= only.top + 1
+    if (only === undefined || (second === undefined && isPlain)) return new Map()
     const standings = counters.map((counter) => {
       const trace = new Trace(counter.families, by)
       return { counter, trace, position: this.#positionAt(trace, by, step) }
     })
     const nearest = counterOfStep(standings, step)
     const own = nearest && !this.#countsVersions(name, by, step, nearest) ? nearest : undefined
-    // A version that is logged long after its step has other weights than the latest values.
-    const isLate = own !== undefined && own.trace.floor(own.position - 1) > step
-    const fastest = standings.at(-1)
     const others = standings.filter((one) => one !== own && (own !== undefined || one.position >= 0))
-    return new Map(
-      others.flatMap((one) =>
-        one.counter.families.map((family) => {
-          const slower = one === fastest ? undefined : fastest
-          return [family, isLate ? null : this.#latest(family, one, by, slower)] as const
-        }),
-      ),
+    const fastest = standings.findLast(({ counter }) => !counter.isAutomatic)
+    if (others.length === 0 || fastest === undefined) return new Map()
+    const none = new Map(others.flatMap(({ counter }) => counter.families.map((family) => [family, null])))
+    // A version that is logged after a later step has other weights than the latest values.
+    if (own !== undefined && own.trace.floor(own.position - (own === fastest ? 1 : 0)) > step) return none
+    const trace = trainingOf(fastest.counter, by)
+    const position = this.#positionAt(trace, by, fastest.position)
+    const next = trace.ceiling(position + 1)
+    const resumed = next === Infinity ? undefined : this.#at(next).firstOf(trace, by)
+    const training = { trace, position, resumed }
+    if (own === undefined && this.#maySaveFirst(name, by, training)) return none
+    return new Map(others.flatMap((one) => this.#latest(one, by, training)))
+  }
+
+  #savesOf(name: string, { member }: Moment): { at: number; by: Moment }[] {
+    return [...this.#state.savedSteps.saves].flatMap(([at, all]) =>
+      all.flatMap((one) => (one.name === name && one.by?.member === member ? { at, by: one.by } : [])),
     )
+  }
+
+  /** A script that logs once per save may have trained since its latest values, and log after saving. */
+  #maySaveFirst(name: string, by: Moment, { trace, position, resumed }: Training): boolean {
+    const saves = this.#savesOf(name, by)
+    if (position < 0 || trace.length > SLACK * (saves.length + 1)) return false
+    const [first, last] = [trace.ceiling(0), position].map((step) => this.#at(step).firstOf(trace, by))
+    if (first && saves[0] && compare(saves[0].by, first) < 0) return true
+    if (last === undefined || resumed === undefined) return false
+    const [before, after] = [
+      correctedTime(by) - correctedTime(last),
+      correctedTime(resumed) - correctedTime(by),
+    ]
+    return before > Math.max(TRAINING_MS_MIN, SLACK * after)
   }
 
   /** Whether the steps of a name's versions count something that no metric does, such as epochs. */
   #countsVersions(name: string, by: Moment, step: number, { trace, position }: Standing): boolean {
     if (position <= SLACK * (step + 1)) return false
-    const saves = [...this.#state.savedSteps.saves].flatMap(([at, all]) =>
-      all.flatMap((one) => (one.name === name && one.by?.member === by.member ? { at, by: one.by } : [])),
-    )
+    const saves = this.#savesOf(name, by)
     const neighbor = saves.findLast(({ at }) => at < step) ?? saves.find(({ at }) => at > step)
     if (neighbor === undefined) return false
     // Training went on between the two, and had passed both steps before the first.
@@ -106,32 +143,36 @@ export class VersionValues {
     return other !== position && Math.min(other, position) > Math.max(step, neighbor.at)
   }
 
-  /** A validation that follows the save before training goes on is of its weights, unlike the last one. */
-  #latest(
-    family: Family,
-    { position }: Standing,
-    by: Moment,
-    fastest: Standing | undefined,
-  ): { step: number; mayFollow: boolean } {
-    const trace = new Trace([family], by)
-    const step = this.#positionAt(trace, by, position)
-    if (fastest === undefined) return { step, mayFollow: false }
-    const isCurrent = (at: number): boolean => {
-      const record = at < 0 || at === Infinity ? undefined : this.#at(at).firstOf(trace, by)
-      return (
-        record !== undefined &&
-        this.#positionAt(fastest.trace, record, fastest.position, by) === fastest.position
-      )
-    }
-    if (isCurrent(step)) return { step, mayFollow: false }
-    const next = trace.ceiling(step + 1)
-    return isCurrent(next) ? { step: next, mayFollow: false } : { step, mayFollow: next === Infinity }
+  /**
+   * The step of each family's last value before training went on. A validation that follows the save is of
+   * its weights, unlike the one before.
+   */
+  #latest({ counter, trace, position }: Standing, by: Moment, training: Training): [Family, Latest][] {
+    const { resumed } = training
+    const isTraining = new Set(training.trace.families)
+    const next = trace.ceiling(position + 1)
+    const steps = counter.families.map((family) => {
+      const own = new Trace([family], by)
+      if (isTraining.has(family)) return [family, own.floor(training.position)] as const
+      if (isAutomatic(family)) return [family, own.floor(position)] as const
+      const isInTime = (step: number): boolean => {
+        const record = own.floor(step) === step ? this.#at(step).firstOf(own, by) : undefined
+        return record !== undefined && (resumed === undefined || compare(record, resumed) < 0)
+      }
+      const near = [next, position].filter((step) => step >= 0 && step < Infinity)
+      return [family, near.find(isInTime) ?? own.floor(position - 1)] as const
+    })
+    const newest = new Set(steps.map(([, step]) => step).sort((a, b) => b - a))
+    const read = new Set(newest.values().take(LATEST_STEPS_MAX))
+    return steps.map(([family, step]) => {
+      const mayFollow = resumed === undefined && !isTraining.has(family)
+      return [family, read.has(step) ? { step, mayFollow } : null]
+    })
   }
 
-  /** @param save Selects the pass. */
-  #positionAt(trace: Trace, moment: Moment, guess: number, save = moment): number {
+  #positionAt(trace: Trace, moment: Moment, guess: number): number {
     return trace.lastStep((step) => {
-      const record = this.#at(step).firstOf(trace, save)
+      const record = this.#at(step).firstOf(trace, moment)
       return record !== undefined && compare(record, moment) < 0
     }, guess)
   }

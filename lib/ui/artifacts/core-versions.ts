@@ -61,7 +61,9 @@ export function bestVersions(
       const values = new Set(versions.map(valueOf).filter(Number.isFinite))
       if (goal === null || !hasBest || values.size < 2) continue
       const winner = [...values].reduce((a, b) => Math[goal](a, b))
-      for (const { id } of versions.filter((one) => valueOf(one) === winner))
+      // Until the next validation, a run's later versions repeat the value that was measured on the first.
+      const winners = versions.filter((one) => valueOf(one) === winner).sort((a, b) => b.version - a.version)
+      for (const { id } of new Map(winners.map((one) => [one.run, one])).values())
         best.set(id, [...(best.get(id) ?? []), name])
     }
   }

@@ -2,10 +2,11 @@
  * Hyperparameter importance: the share of the variance in the runs' ranking that one hyperparameter explains
  * alone, beyond what chance does (docs/contributing/dashboard.md#importance). Pure.
  */
+import { lastAtMost } from '../../query/core-ranges.ts'
 import { numberOf } from '../../reader/core-filter-fields.ts'
 import type { Goal } from './core-best.ts'
 import { identityOf, isSeed } from './core-groups.ts'
-import { beatsChance, chanceFit, explainedBy, sumOf, type Levels } from './core-rank-fit.ts'
+import { RankFit, sumOf, type Levels } from './core-rank-fit.ts'
 import { ranksOf } from './core-statistics.ts'
 import { IMPORTANCE_LEVELS_MAX, IMPORTANCE_ORDERED_RUNS_MIN, IMPORTANCE_RUNS_MIN } from '../limits.ts'
 
@@ -27,56 +28,69 @@ export function finiteOf(value: unknown): number | null {
 }
 
 /**
- * Scores one hyperparameter.
+ * Returns what scores one hyperparameter, from its name and its value in each run. Undefined is a level like
+ * any other. The values of a seed are categories, since their order means nothing.
  *
- * @param name Its name. The values of a seed are categories, since their order means nothing.
- * @param values Its value in each run; undefined is a level like any other.
  * @param targets The target metric of each run. NaN ranks last, or is skipped if there is no goal.
  * @param goal The direction in which the target improves.
  * @param compared How many hyperparameters are tested together; 0 skips the test.
  */
-export function importanceOf(
-  name: string,
-  values: readonly unknown[],
+export function importanceFor(
   targets: readonly number[],
   goal: Goal | null,
-  compared = 1,
-): Importance {
+  compared: number,
+): (name: string, values: readonly unknown[]) => Importance {
   const used = [...targets.keys()].filter((at) => goal !== null || !Number.isNaN(targets[at]))
-  const [own, count] = [used.map((at) => values[at]), used.length]
-  const levels = levelsOf(own, !isSeed(name))
-  const { ordered, free } = levels
-  if (count < (ordered.length > 0 ? IMPORTANCE_ORDERED_RUNS_MIN : IMPORTANCE_RUNS_MIN)) return UNKNOWN
-  // Levels of one run each would explain everything, as an output directory or a unique seed does.
-  if (ordered.length + free.length < 2 || free.length > Math.ceil(count / 2)) return UNKNOWN
+  const count = used.length
   const costs = used.map((at) => (goal === 'max' ? -1 : 1) * (targets[at] ?? NaN))
-  const ranks = ranksOf(costs.map((cost) => (Number.isNaN(cost) ? Infinity : cost))).map(
-    (rank) => rank - (count - 1) / 2,
-  )
+  const places = ranksOf(costs.map((cost) => (Number.isNaN(cost) ? Infinity : cost)))
+  const ranks = places.map((place) => place - (count - 1) / 2)
   const total = ranks.reduce((sum, rank) => sum + rank ** 2, 0)
-  if (total === 0) return { ...UNKNOWN, score: 0 }
-  const byChance = ordered.length === 0 ? (total * (free.length - 1)) / (count - 1) : chanceFit(levels, ranks)
-  const share = (explainedBy(levels, ranks) - byChance) / (total - byChance)
-  // Rounding must not decide between two perfect fits.
-  const score = byChance < total && share > 0 ? Math.min(1, Number(share.toFixed(12))) : 0
-  const isSignificant = score > 0 && compared > 0 && beatsChance(levels, ranks, compared)
-  const best = goal !== null && isSignificant ? bestRuns(levels, ranks) : []
-  return { score, isSignificant, bestValues: best.map((at) => own[at]) }
+  const seed = new Uint32Array(Float64Array.from(costs).buffer).reduce(
+    (hash, word) => (31 * hash + word) >>> 0,
+    0,
+  )
+  const fits = new Map<string, RankFit>()
+  return (name, values) => {
+    const own = used.map((at) => values[at])
+    const levels = levelsOf(own, !isSeed(name))
+    const { ordered, free } = levels
+    if (count < (ordered.length > 0 ? IMPORTANCE_ORDERED_RUNS_MIN : IMPORTANCE_RUNS_MIN)) return UNKNOWN
+    // Levels of one run each would explain everything, as an output directory or a unique seed does.
+    if (ordered.length + free.length < 2 || free.length > Math.ceil(count / 2)) return UNKNOWN
+    if (total === 0) return { ...UNKNOWN, score: 0 }
+    const sizes = JSON.stringify([ordered, free].map((some) => some.map(({ length }) => length)))
+    const fit = fits.get(sizes) ?? new RankFit(levels, ranks, seed)
+    fits.set(sizes, fit)
+    const explained = fit.explainedBy(levels)
+    const byChance = ordered.length === 0 ? (total * (free.length - 1)) / (count - 1) : fit.chance()
+    const share = byChance < total ? (explained - byChance) / (total - byChance) : 0
+    // Rounding must not decide between two perfect fits.
+    const score = Math.max(0, Math.min(1, Number(share.toFixed(12))))
+    const isSignificant = score > 0 && compared > 0 && fit.beatsChance(explained, compared)
+    const best = goal !== null && isSignificant ? bestRuns(levels, ranks) : []
+    return { score, isSignificant, bestValues: best.map((at) => own[at]) }
+  }
 }
 
 /** The level with the best mean rank. Neighboring ordered levels count as one, of about √n runs. */
 function bestRuns({ ordered, free }: Levels, ranks: readonly number[]): number[] {
-  const count = ordered.flat().length
+  const line = ordered.flat()
+  const count = line.length
   const size = Math.ceil(count / Math.max(3, Math.min(IMPORTANCE_LEVELS_MAX, Math.floor(Math.sqrt(count)))))
-  const windows = ordered.flatMap((_, first) => {
-    const runs: number[] = []
-    for (let at = first; runs.length < size && at < ordered.length; at++) runs.push(...(ordered[at] ?? []))
-    return runs.length < size ? [] : [runs]
-  })
-  const meanOf = (runs: readonly number[]): number => sumOf(ranks, runs) / runs.length
-  return [...windows, ...free]
-    .map((runs) => ({ runs, mean: meanOf(runs) }))
-    .reduce((best, one) => (one.mean < best.mean ? one : best)).runs
+  const sums = [0]
+  for (const at of line) sums.push((sums.at(-1) ?? 0) + (ranks[at] ?? 0))
+  const edges = [0]
+  for (const { length } of ordered) edges.push((edges.at(-1) ?? 0) + length)
+  let best = { mean: Infinity, from: 0, to: 0 }
+  for (const from of size === 0 ? [] : edges) {
+    const to = edges[lastAtMost(edges, from + size - 1) + 1] ?? NaN
+    const mean = ((sums[to] ?? NaN) - (sums[from] ?? NaN)) / (to - from)
+    if (mean < best.mean) best = { mean, from, to }
+  }
+  const meanOf = (runs: readonly number[]): number =>
+    runs.length === 0 ? Infinity : sumOf(ranks, runs) / runs.length
+  return free.reduce((a, b) => (meanOf(b) < meanOf(a) ? b : a), line.slice(best.from, best.to))
 }
 
 /** A level per value. Numbers are ordered unless they are the few, repeated values of a grid. */

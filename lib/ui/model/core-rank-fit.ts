@@ -1,5 +1,6 @@
 /** How much of the variance of ranks the levels of one hyperparameter explain, and what chance does. Pure. */
-import { meanAndStd } from './core-statistics.ts'
+import { valueAt } from '../../base/assert.ts'
+import { meanAndStd, type MeanAndStd } from './core-statistics.ts'
 
 /** The runs of each level, by index. */
 export interface Levels {
@@ -12,77 +13,126 @@ export interface Levels {
 export const sumOf = (ranks: ArrayLike<number>, runs: readonly number[]): number =>
   runs.reduce((sum, at) => sum + (ranks[at] ?? 0), 0)
 
-/** The sum of squares that the fit explains. `ranks` have the mean 0. */
-export function explainedBy({ ordered, free }: Levels, ranks: ArrayLike<number>): number {
-  const sums = ordered.map((runs) => sumOf(ranks, runs))
-  const sizes = ordered.map(({ length }) => length)
-  let best = 0
-  for (const sign of [1, -1]) {
-    const left = monotoneFits(sums, sizes, sign)
-    const right = monotoneFits(sums.toReversed(), sizes.toReversed(), sign)
-    for (const [at, one] of left.entries()) best = Math.max(best, one + (right[sums.length - at] ?? 0))
-  }
-  return free.reduce((sum, runs) => sum + sumOf(ranks, runs) ** 2 / runs.length, best)
-}
-
-/** What an isotonic regression explains of the first 0, 1, 2, … levels, by pooling adjacent violators. */
-function monotoneFits(sums: readonly number[], sizes: readonly number[], sign: number): number[] {
-  const fits = [0]
-  const pools: { sum: number; size: number; fit: number }[] = []
-  for (const [at, own] of sums.entries()) {
-    let [sum, size] = [sign * own, sizes[at] ?? 1]
-    for (let last = pools.at(-1); last && last.sum * size > sum * last.size; last = pools.at(-1)) {
-      sum += last.sum
-      size += last.size
-      pools.pop()
-    }
-    const fit = (pools.at(-1)?.fit ?? 0) + sum ** 2 / size
-    pools.push({ sum, size, fit })
-    fits.push(fit)
-  }
-  return fits
-}
-
-/** What the fit explains after each shuffle of the ranks. The same data give the same shuffles. */
-function* shuffledFits(levels: Levels, ranks: readonly number[]): Generator<number, never> {
-  const shuffled = Float64Array.from(ranks)
-  const order = [...levels.ordered, ...levels.free].flat()
-  let state = order.reduce((hash, at) => (31 * hash + 2 * at + 1) % (2 ** 31 - 2), 7) + 1
-  for (;;) {
-    for (let at = shuffled.length - 1; at > 0; at--) {
-      // The generator of Park and Miller.
-      state = (state * 48_271) % (2 ** 31 - 1)
-      const [other, own] = [state % (at + 1), shuffled[at] ?? 0]
-      shuffled[at] = shuffled[other] ?? 0
-      shuffled[other] = own
-    }
-    yield explainedBy(levels, shuffled)
-  }
-}
-
 /** So many shuffles give the mean and the spread of what chance explains. */
 const SAMPLE = 40
-/** A fit is significant if fewer shuffles reach it, of SHUFFLES per hyperparameter: a level of 4% for all. */
-const [REACHING, SHUFFLES] = [4, 100]
+/** The significance level of all hyperparameters together. */
+const LEVEL = 0.04
+/** The test makes so many shuffles that these may reach a significant fit. More are exact, and fewer fast. */
+const reachingFor = (runs: number): number => Math.max(4, Math.min(20, Math.floor(500 / runs)))
 /** A fit this many standard deviations above chance needs no further shuffles, which take long. */
 const OBVIOUS = 12
+/** Of the generator of Park and Miller. */
+const [MODULUS, MULTIPLIER] = [2 ** 31 - 1, 48_271]
 
-/** What chance explains. The margin keeps the scores of idle numbers low, whose fit varies widely. */
-export function chanceFit(levels: Levels, ranks: readonly number[]): number {
-  const { mean, std } = meanAndStd([...shuffledFits(levels, ranks).take(SAMPLE)])
-  return mean + std / 4
-}
+/** Fits levels of given sizes. Hyperparameters with the same sizes share one, and so its shuffles. */
+export class RankFit {
+  readonly #ranks: readonly number[]
+  readonly #sizes: number[]
+  readonly #ordered: number
+  readonly #shuffled: Float64Array
+  readonly #byChance: number[] = []
+  /** Work space: the sum of each level, the fits from both ends, and the pools of a regression. */
+  readonly #work: Record<'sums' | 'left' | 'right' | 'poolSums' | 'poolSizes' | 'poolFits', Float64Array>
+  #random: number
 
-/** A permutation test, with Bonferroni's correction for `compared` hyperparameters. */
-export function beatsChance(levels: Levels, ranks: readonly number[], compared: number): boolean {
-  const own = explainedBy(levels, ranks) * (1 - 1e-9)
-  const fits: number[] = []
-  let reaching = 0
-  for (const fit of shuffledFits(levels, ranks).take(SHUFFLES * compared - 1)) {
-    if (fit >= own && ++reaching === REACHING) return false
-    if (fits.push(fit) !== 2 * SAMPLE || ranks.length < SAMPLE) continue
-    const { mean, std } = meanAndStd(fits)
-    if (std > 0 && own > mean + OBVIOUS * std) break
+  /**
+   * @param ranks They have the mean 0.
+   * @param seed Taken from the data, so that the same sweep always gives the same result.
+   */
+  constructor({ ordered, free }: Levels, ranks: readonly number[], seed: number) {
+    this.#ranks = ranks
+    this.#sizes = [...ordered, ...free].map(({ length }) => length)
+    this.#ordered = ordered.length
+    this.#shuffled = Float64Array.from(ranks)
+    this.#random = 1 + (seed % (MODULUS - 1))
+    const room = (): Float64Array => new Float64Array(this.#sizes.length + 1)
+    this.#work = {
+      sums: room(),
+      left: room(),
+      right: room(),
+      poolSums: room(),
+      poolSizes: room(),
+      poolFits: room(),
+    }
   }
-  return true
+
+  /** The sum of squares that these levels explain. */
+  explainedBy({ ordered, free }: Levels): number {
+    return this.#explained(Float64Array.from([...ordered, ...free].flat(), (at) => valueAt(this.#ranks, at)))
+  }
+
+  /** What chance explains. The margin keeps the scores of idle numbers low, whose fit varies widely. */
+  chance(): number {
+    const { mean, std } = this.#sample(SAMPLE)
+    return mean + std / 4
+  }
+
+  /** A permutation test, with Bonferroni's correction for `compared` hyperparameters. */
+  beatsChance(explained: number, compared: number): boolean {
+    const own = explained * (1 - 1e-9)
+    const most = reachingFor(this.#ranks.length)
+    let reaching = 0
+    for (let at = 0; at < (most * compared) / LEVEL - 1; at++) {
+      if (this.#shuffle(at) >= own && ++reaching === most) return false
+      if (at !== 2 * SAMPLE || this.#ranks.length < SAMPLE) continue
+      const { mean, std } = this.#sample(at)
+      if (std > 0 && own > mean + OBVIOUS * std) break
+    }
+    return true
+  }
+
+  #sample(size: number): MeanAndStd {
+    return meanAndStd(Array.from({ length: size }, (_, at) => this.#shuffle(at)))
+  }
+
+  /** What the fit explains after the n-th shuffle. */
+  #shuffle(n: number): number {
+    const shuffled = this.#shuffled
+    while (this.#byChance.length <= n) {
+      for (let at = shuffled.length - 1; at > 0; at--) {
+        this.#random = (this.#random * MULTIPLIER) % MODULUS
+        const [other, own] = [Math.floor((this.#random / MODULUS) * (at + 1)), valueAt(shuffled, at)]
+        shuffled[at] = valueAt(shuffled, other)
+        shuffled[other] = own
+      }
+      this.#byChance.push(this.#explained(shuffled))
+    }
+    return valueAt(this.#byChance, n)
+  }
+
+  /** @param ranks Level by level. */
+  #explained(ranks: Float64Array): number {
+    const { sums, left, right } = this.#work
+    const count = this.#ordered
+    let [free, best] = [0, 0]
+    for (let level = 0, at = 0; level < this.#sizes.length; level++) {
+      const size = valueAt(this.#sizes, level)
+      let sum = 0
+      for (const end = at + size; at < end; at++) sum += ranks[at] ?? 0
+      sums[level] = sum
+      if (level >= count) free += sum ** 2 / size
+    }
+    for (const sign of [1, -1]) {
+      this.#fitMonotone(left, sign, 0, 1)
+      this.#fitMonotone(right, sign, count - 1, -1)
+      for (let at = 0; at <= count; at++) best = Math.max(best, (left[at] ?? 0) + (right[count - at] ?? 0))
+    }
+    return best + free
+  }
+
+  /** What an isotonic regression explains of 0, 1, 2, … levels from `first` on, by pooling violators. */
+  #fitMonotone(fits: Float64Array, sign: number, first: number, direction: number): void {
+    const { sums, poolSums, poolSizes, poolFits } = this.#work
+    for (let at = 0, pools = 0; at < this.#ordered; at++) {
+      let sum = sign * (sums[first + direction * at] ?? 0)
+      let size = this.#sizes[first + direction * at] ?? 1
+      for (; pools > 0 && (poolSums[pools] ?? 0) * size > sum * (poolSizes[pools] ?? 0); pools--) {
+        sum += poolSums[pools] ?? 0
+        size += poolSizes[pools] ?? 0
+      }
+      fits[at + 1] = poolFits[pools + 1] = (poolFits[pools] ?? 0) + (sum * sum) / size
+      poolSums[++pools] = sum
+      poolSizes[pools] = size
+    }
+  }
 }

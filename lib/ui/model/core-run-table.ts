@@ -4,7 +4,7 @@ import { fieldOf, namesOf, partsOf, sortRuns, textOf } from '../../reader/core-f
 import { csvLine } from '../../record/csv.ts'
 import { declaredMetrics, goalOf } from './core-best.ts'
 import { groupRuns, isSeed, meanAndStd, mergedParams, type RunGroup } from './core-groups.ts'
-import { importanceOf } from './core-importance.ts'
+import { importanceFor } from './core-importance.ts'
 import { commonMetrics, inSight } from './core-list.ts'
 import { TABLE_COLUMNS_AT_FIRST, TABLE_COLUMNS_FEW } from '../limits.ts'
 import type { RunLine } from '../types.ts'
@@ -34,9 +34,10 @@ function byImportance(runs: readonly RunLine[], params: readonly string[], metri
   const sample = runs.filter(({ state }) => state === 'ended').slice(0, IMPORTANCE_SAMPLE)
   const scored = sample.filter((run) => fieldOf(run, column) !== undefined)
   const [targets, { goal }] = [scored.map((run) => Number(fieldOf(run, column))), goalOf(scored, metric)]
+  const importanceOf = importanceFor(targets, goal, 0)
   const scoreOf = (name: string): number => {
     const values = scored.map((run) => fieldOf(run, `param:${name}`))
-    return isSeed(name) ? -1 : (importanceOf(name, values, targets, goal, 0).score ?? 0)
+    return isSeed(name) ? -1 : (importanceOf(name, values).score ?? 0)
   }
   const scores = new Map(params.map((name) => [name, scoreOf(name)]))
   return params.toSorted((a, b) => scores.get(b)! - scores.get(a)!)

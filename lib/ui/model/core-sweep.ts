@@ -3,7 +3,7 @@ import { fieldOf, flattened, namesOf, partsOf } from '../../reader/core-filter-f
 import { isValidation, scriptFirst } from '../../reader/core-metric-order.ts'
 import { bestOf, declaredMetrics, kindLabel, type Goal } from './core-best.ts'
 import { isSeed, mergedParams, paramOf } from './core-groups.ts'
-import { importanceOf, type Importance } from './core-importance.ts'
+import { importanceFor, type Importance } from './core-importance.ts'
 import { inSight } from './core-list.ts'
 import { sortNaturally } from './core-search.ts'
 import { scaleOf, type Scale } from './core-sweep-scale.ts'
@@ -88,11 +88,12 @@ export function sweepOf(
   const merged = mergedParams(runs)
   const added = chosen.filter((param) => runs.some((run) => paramOf(run, param) !== undefined))
   const names = sortNaturally([...new Set([...merged.keys(), ...added])])
+  const importanceOf = importanceFor(targets, goal, names.length)
   const params = names
     .map((param) => {
       const values = runs.map((run) => paramOf(run, param))
       const scale = scaleOf(values, { isCategorical: isSeed(param) })
-      const importance = importanceOf(param, values, targets, goal, names.length)
+      const importance = importanceOf(param, values)
       const alike = merged.get(param)?.filter((other) => !added.includes(other)) ?? []
       return { column: `param:${param}`, name: param, alike, values, scale, ...importance }
     })
