@@ -2,7 +2,7 @@
  * Cuts at a bare step: its own axis at that step, and the other axes at the moment when it was passed.
  * The rule is in state/rewinds/axes.ts and docs/guide/resume.md.
  */
-import { greatest } from '../../base/extremes.ts'
+import { greatest, least } from '../../base/extremes.ts'
 import { firstOf, launchOf, type Family, type Launch, type Stretch } from '../../state/model.ts'
 import { ANY_PASS, axesOf, axisOf, endsWith, shareRank, type Axis } from '../../state/rewinds/axes.ts'
 import type { Cut } from '../../state/types.ts'
@@ -40,12 +40,13 @@ export function* cutAtStep(scope: Scope, step: number, last: number): Generator<
   const families = others.flatMap((other) => other.families)
   const timed = families.map((family) => timedOf(family))
   const fasterFamilies = others.filter(({ top }) => top > axis.top).flatMap((other) => other.families)
-  const faster = new Set(fasterFamilies.flatMap((family) => stretchesOf(family)))
+  const faster = firstSeqsOf(fasterFamilies)
   const timedNames = namesOffAxis(named, axis, last)
   const moment =
     timed.length + timedNames.size > 0 ? yield* momentOfStep(scope, axis, last, from, faster) : NEVER
   const limits = yield* limitsAt(scope, moment, families)
-  const ofFamily = new Map(timed.map(({ family, stretches }) => [family, withPeers(stretches, limits, axis)]))
+  const byFamily = new Map(timed.map(({ family, stretches }) => [family, stretches]))
+  const ofFamily = new Map(others.flatMap((other) => withPeers(other.families, byFamily, limits, axis)))
   // A faster axis may also be the same one on a rank that was ahead, so it keeps what either reading keeps.
   const limitOf = (family: Family, stretch: Stretch): number =>
     Math.max(ofFamily.get(family)?.get(stretch) ?? Infinity, faster.has(stretch) ? last : -1)
@@ -63,24 +64,56 @@ export function* cutAtStep(scope: Scope, step: number, last: number): Generator<
   return { ...cut, step: last, axis, ...(ends.length > 0 && { line: lineOf(step, last, axis, ends) }) }
 }
 
-/** Ranks are not in step, so one that does not log the axis is cut at the step of those that do. */
+/** When each stretch's metrics began in its pass. With varying names, that is earlier than the stretch. */
+function firstSeqsOf(families: readonly Family[]): Map<Stretch, number> {
+  const seqs = new Map<Stretch, number>()
+  for (const family of families) {
+    for (const own of Map.groupBy(stretchesOf(family), (one) => `${one.member.index}:${one.pass}`).values()) {
+      const first = least(own.map(({ firstSeq }) => firstSeq))
+      for (const one of own) seqs.set(one, Math.min(first, seqs.get(one) ?? Infinity))
+    }
+  }
+  return seqs
+}
+
+/**
+ * The limits of the families of another axis. Ranks are not in step, so one that does not log `axis` is cut
+ * where those that do had come to on the other one.
+ */
 function withPeers(
-  stretches: readonly Stretch[],
+  families: readonly Family[],
+  byFamily: ReadonlyMap<Family, readonly Stretch[]>,
   limits: ReadonlyMap<Stretch, number>,
   axis: Axis,
-): Map<Stretch, number> {
+): [Family, Map<Stretch, number>][] {
   const onAxis = new Set(axis.families.flatMap((one) => stretchesOf(one)).map(({ member }) => member))
   const keyOf = ({ member, pass }: Stretch): string => `${launchOf(member).order}:${pass}`
-  const shared = new Map<string, number>()
-  for (const one of stretches.filter(({ member }) => onAxis.has(member))) {
-    const limit = limits.get(one)
-    if (limit !== undefined) shared.set(keyOf(one), Math.max(shared.get(keyOf(one)) ?? -1, limit))
-  }
-  const limitOf = (one: Stretch): number =>
-    (onAxis.has(one.member) || !limits.has(one) ? undefined : shared.get(keyOf(one))) ??
-    limits.get(one) ??
-    Infinity
-  return new Map(stretches.map((one) => [one, limitOf(one)]))
+  const guidesOf = (family: Family): Stretch[] =>
+    (byFamily.get(family) ?? []).filter((one) => onAxis.has(one.member) && limits.has(one))
+  const stopOf = (one: Stretch): number => limits.get(one) ?? Infinity
+  // A rare metric's next step says little, so the first one that followed on the whole axis counts.
+  const leads = Map.groupBy(
+    families.flatMap(guidesOf).filter(({ isBehind }) => !isBehind),
+    keyOf,
+  )
+  const nextOf = (one: Stretch): number => one.steps.ceiling(stopOf(one) + 1)
+  const ends = new Map([...leads].map(([key, guides]) => [key, least(guides.map(nextOf)) - 1]))
+  return families.map((family) => {
+    const shared = new Map<string, number>()
+    for (const [key, guides] of Map.groupBy(guidesOf(family), keyOf)) {
+      const end = Math.min(greatest(guides.map(stopOf)), ends.get(key) ?? Infinity)
+      shared.set(
+        key,
+        greatest(
+          guides.map((one) => one.steps.floor(stopOf(one))),
+          end,
+        ),
+      )
+    }
+    const limitOf = (one: Stretch): number =>
+      (onAxis.has(one.member) || !limits.has(one) ? undefined : shared.get(keyOf(one))) ?? stopOf(one)
+    return [family, new Map(byFamily.get(family)?.map((one) => [one, limitOf(one)]))]
+  })
 }
 
 const NEVER: Moment = { from: Infinity, isAfter: () => false, launches: [] }

@@ -141,24 +141,27 @@ export function highestStepsOf(
   return highest
 }
 
-/** A rank shares the counter if it logs one of the savers' metrics at their last step, however late. */
+/** A rank shares the counter if it logs one of the savers' metrics on it at their last step, however late. */
 export function sharedCounterOf(
   reading: Pick<Reading, 'launch' | 'savers' | 'complete' | 'savedSteps'>,
   families: readonly Family[],
 ): SharedCounter {
   const { launch, savers, savedSteps } = reading
-  const tops = new Map<Member, number>()
   const step = greatest(savers.values().map(({ nextStep }) => nextStep)) - 1
-  if (step === Infinity || launch.kind === 'pool') return { step, tops }
-  for (const family of families.filter((one) => !isAutomatic(one))) {
-    const current = stretchesOf(family, (one) => one === launch).filter(({ member, pass }) =>
-      isCurrent(reading, member, pass),
+  if (step === Infinity || launch.kind === 'pool') return { step, tops: new Map() }
+  const isOnCounter = (one: Stretch): boolean =>
+    savers.has(one.member) && (topAt(savedSteps, one) === step || (!one.isBehind && one.first <= step))
+  const shared = families
+    .filter((one) => !isAutomatic(one))
+    .map((family) =>
+      stretchesOf(family, (one) => one === launch).filter((one) => isCurrent(reading, one.member, one.pass)),
     )
-    if (!current.some((one) => savers.has(one.member) && topAt(savedSteps, one) === step)) continue
-    for (const { member, steps } of current)
-      if (steps.has(step) || tops.has(member)) tops.set(member, Math.max(steps.top, tops.get(member) ?? -1))
-  }
-  return { step, tops }
+    .filter((current) => current.some(isOnCounter))
+  const tops = Map.groupBy(shared.flat(), ({ member }) => member)
+    .entries()
+    .filter(([, own]) => own.some(({ steps }) => steps.has(step)))
+    .map(([member, own]) => [member, greatest(own.map(({ steps }) => steps.top))] as const)
+  return { step, tops: new Map(tops) }
 }
 
 /** The last step that it keeps of each stretch of a family. */

@@ -24,15 +24,16 @@ const NOT_YET = { seq: Infinity, time: Infinity, end: null, hasBefore: false }
 
 /**
  * @param from The ledger position to read from.
- * @param faster The stretches of faster axes. One that precedes the axis in its process, as batches precede
- * their epoch's validation, ends with the step. All others end where the next step begins.
+ * @param faster The stretches of faster axes, with the seq at which their metrics began. One that precedes
+ * the axis in its process, as batches precede their epoch's validation, ends with the step. All others end
+ * where the next step begins.
  */
 export function* momentOfStep(
   scope: Scope,
   axis: Axis,
   last: number,
   from: number,
-  faster: ReadonlySet<Stretch>,
+  faster: ReadonlyMap<Stretch, number>,
 ): Generator<void, Moment> {
   const crossings = new Map<Member, Map<number, Crossing>>()
   yield* readRecords(scope, from, shapesOf(axis.families), (_, member, pass, seq, step, time) => {
@@ -50,7 +51,7 @@ export function* momentOfStep(
     const own = crossings.get(member)?.get(pass)
     if (own === undefined) return time > (times.get(launchOf(member)) ?? overall)
     if (!isOrdered(member)) return !own.hasBefore || time > own.time
-    const precedes = stretch !== undefined && faster.has(stretch) && stretch.firstSeq < own.firstSeq
+    const precedes = stretch !== undefined && (faster.get(stretch) ?? Infinity) < own.firstSeq
     return !own.hasBefore || seq > ((precedes ? own.end : null) ?? own).seq
   }
   const isLater = (launch: Launch): boolean =>

@@ -15,6 +15,7 @@ import { jsonOf } from '../payload.ts'
 import { shapeOf, type ShapedGroup } from '../shaped-groups.ts'
 import { StepSet } from '../steps.ts'
 import type { Batch } from '../types.ts'
+import { ascendTogether, goesBack, stepsBySeq } from './going-back.ts'
 import { noteFirstPositive, noteScale } from './old-rules.ts'
 
 type Group = Batch['groups'][number]
@@ -50,7 +51,7 @@ export function follow(member: Member, batch: Batch, groups: readonly ShapedGrou
     splits.every((group) => ascends(group, splitSteps?.get(group.layout), from)) &&
     (!isByMetric || ascendTogether(member, batch, groups))
   if (calls.length === 0 && isAscending) {
-    followAscending(member, groups, changes)
+    followAscending(member, batch, groups, changes)
     for (const group of splits) loggedSplit(member, group, group.count - 1)
     return changes
   }
@@ -64,9 +65,10 @@ export function follow(member: Member, batch: Batch, groups: readonly ShapedGrou
   }
   // The sort is stable, so a call begins its pass before its parts are taken.
   for (const group of splits) add(group, (i) => loggedSplit(member, group, i))
-  for (const [shape, group] of isByMetric ? groups : []) {
+  for (const group of isByMetric ? batch.groups : []) {
+    const shape = shapeOf(member, batch, group)
     add(group, (i) => {
-      if (isBelowLast(member, shape, valueAt(group.steps, i))) goBack(member, group, i)
+      if (shape !== null && goesBack(member, shape, valueAt(group.steps, i))) goBack(member, group, i)
     })
   }
   for (const one of groups) add(one[1], (i) => logged(member, one, i, changes))
@@ -89,51 +91,36 @@ function ascends({ count, seqs, steps }: Group, before: number | undefined, from
   return valueAt(seqs, 0) >= from
 }
 
-/** Whether the pass has a higher step of one of these metrics, in any shape. */
-function isBelowLast(member: Member, { families }: Shape, step: number): boolean {
-  const { highest, stretches } = member.unpack()
-  const isHigher = (shape: Shape): boolean => (stretches.get(shape)?.last ?? -1) > step
-  return step < highest && families.some(({ shapes }) => shapes.some(isHigher))
-}
-
-/** Whether the records whose metrics occur in several shapes ascend as one series. */
-function ascendTogether(
-  member: Member,
-  { firstSeq, lastSeq }: Batch,
-  groups: readonly ShapedGroup[],
-): boolean {
-  const shared = groups.filter(([{ families }]) => families.some(({ shapes }) => shapes.length > 1))
-  if (shared.some(([shape, { steps }]) => isBelowLast(member, shape, valueAt(steps, 0)))) return false
-  if (shared.length < 2) return true
-  const bySeq = new Float64Array(lastSeq - firstSeq + 1).fill(-1)
-  for (const [, { count, seqs, steps }] of shared)
-    for (let i = 0; i < count; i++) bySeq[valueAt(seqs, i) - firstSeq] = valueAt(steps, i)
-  let last = -1
-  for (const step of bySeq) {
-    if (step >= 0 && step < last) return false
-    last = Math.max(last, step)
-  }
-  return true
-}
-
 /** The usual batch, which needs no sorting by seq. */
-function followAscending(member: Member, groups: readonly ShapedGroup[], changes: Changes): void {
+function followAscending(
+  member: Member,
+  batch: Batch,
+  groups: readonly ShapedGroup[],
+  changes: Changes,
+): void {
   const details = member.edit()
+  const own = groups.filter(([{ isAutomatic }]) => !isAutomatic)
+  const ownTop = own.reduce((top, [, group]) => Math.max(top, stepAt(group)), -1)
   let lead: Group | undefined
-  let ownLead: Group | undefined
-  for (const [shape, group] of groups) {
-    if (stepAt(group) > stepAt(lead)) lead = group
-    if (!shape.isAutomatic && stepAt(group) > stepAt(ownLead)) ownLead = group
-  }
+  let highestAt: Float64Array | undefined
+  for (const [, group] of groups) if (stepAt(group) > stepAt(lead)) lead = group
   for (const [shape, { count, seqs, steps }] of groups) {
     const stretch = stretchOf(member, shape, valueAt(steps, 0), valueAt(seqs, 0), changes)
     for (let i = 0; i < count; i++) extend(stretch, shape, valueAt(steps, i), changes)
-    const seq = valueAt(seqs, count - 1)
+    const [seq, next] = [valueAt(seqs, count - 1), stretch.last + 1]
     reached(member, shape, stretch.last, Math.max(details.highest, stepAt(lead, seq)))
-    stretch.isBehind = Math.max(details.highestOwn, stepAt(ownLead, seq)) > stretch.last + 1
+    stretch.isBehind =
+      details.highestOwn > next ||
+      (ownTop > next && valueAt((highestAt ??= highestBySeq(batch, own)), seq - batch.firstSeq) > next)
   }
   details.highest = Math.max(details.highest, stepAt(lead))
-  details.highestOwn = Math.max(details.highestOwn, stepAt(ownLead))
+  details.highestOwn = Math.max(details.highestOwn, ownTop)
+}
+
+/** For each record of the batch, the highest step of these groups up to it. */
+function highestBySeq(batch: Batch, groups: readonly ShapedGroup[]): Float64Array {
+  let highest = -1
+  return stepsBySeq(batch, groups).map((step) => (highest = Math.max(highest, step)))
 }
 
 /** The step of the group's last record up to `seq`; -1 if there is none. */
