@@ -6,7 +6,7 @@ import { envOf, PYTHON, script } from '../python/kit.ts'
 import { Place } from '../scenario/harness.ts'
 import { Viewer } from './browser.ts'
 
-export const textsOf = (within: Page | Locator, selector: string) =>
+export const textsOf = (within: Page | Locator, selector: string): ReturnType<typeof expect.poll<string[]>> =>
   expect.poll(() => within.locator(selector).allTextContents())
 
 export const button = (within: Page | Locator, name: string | RegExp): Locator =>

@@ -46,8 +46,7 @@ async function read(some: readonly RunLine[], metrics: readonly string[]): Promi
 /** Keeps the listed runs' values up to date. Returns what stops it. */
 export function followExtremes(): () => void {
   let isReading = false
-  const update = async (metrics: readonly string[]): Promise<void> => {
-    const listed = metrics.length === 0 ? [] : filteredRuns.peek()
+  const update = async (listed: readonly RunLine[], metrics: readonly string[]): Promise<void> => {
     const isUnread = ({ id }: RunLine): boolean => known.get(id)?.metrics !== JSON.stringify(metrics)
     const stale = listed.filter((run) => isUnread(run) || known.get(run.id)?.version !== versionOf(run))
     unreadExtremes.value = stale.filter(isUnread).length
@@ -62,7 +61,7 @@ export function followExtremes(): () => void {
   }
   return effect(() => {
     const metrics = news.value > 0 || client.isSaved ? wantedMetrics() : []
-    if (metrics.length > 0) filteredRuns.value
-    untracked(() => void update(metrics))
+    const listed = metrics.length > 0 ? filteredRuns.value : []
+    untracked(() => void update(listed, metrics))
   })
 }
