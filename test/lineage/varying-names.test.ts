@@ -4,11 +4,13 @@ import { rows } from '../../lib/query/tables/export-rows.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { State } from '../../lib/state/index.ts'
 import { Cluster, OPTIONS } from '../matching/cluster.ts'
+import { currentTier } from '../setup/tiers.js'
 import { Random } from '../sim/random.ts'
 import { Process } from './process.ts'
 
 const CHECKPOINT = 40
 const EPOCH = 20
+const SEEDS = currentTier() === 'quick' ? [2] : [1, 2, 3]
 const KILLED = { exit: null, signal: 'SIGKILL', cause: 'pidfd' } as const
 
 class Job {
@@ -86,7 +88,7 @@ class Job {
   }
 }
 
-const CASES = [2, 30].flatMap((classes) => [1, 2, 3].map((seed) => ({ classes, seed })))
+const CASES = [2, 30].flatMap((classes) => SEEDS.map((seed) => ({ classes, seed })))
 
 test.each(
   CASES.flatMap((one) => [0, 1, 12, -12].flatMap((lag) => [1, 2].map((savers) => ({ ...one, lag, savers })))),
@@ -116,7 +118,7 @@ test.each(CASES.flatMap((one) => [2, 20].map((lost) => ({ ...one, lost }))))(
 )
 
 // All occur in the first epoch. One that appears later may be part of an evaluation, so more of it is kept.
-const FEW_CLASSES = [2, 8].flatMap((classes) => [1, 2, 3].map((seed) => ({ classes, seed })))
+const FEW_CLASSES = [2, 8].flatMap((classes) => SEEDS.map((seed) => ({ classes, seed })))
 
 test.each(FEW_CLASSES.flatMap((one) => [12, -12].map((lag) => ({ ...one, lag }))))(
   'no metric needs to be in every call: $classes classes, lag $lag, seed $seed',

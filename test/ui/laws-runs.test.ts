@@ -9,6 +9,7 @@ import { NO_REPORT, withGroupStyles } from '../../lib/ui/model/core-report.ts'
 import { habitOf, outlierFirst } from '../../lib/ui/model/core-step.ts'
 import { sweepOf } from '../../lib/ui/model/core-sweep.ts'
 import type { RunLine } from '../../lib/ui/types.ts'
+import { currentTier } from '../setup/tiers.js'
 import { Random } from '../sim/random.ts'
 
 const range = (length: number): number[] => Array.from({ length }, (_, at) => at)
@@ -49,6 +50,8 @@ it('keeps the color of a group under a filter', () => {
 })
 
 describe('a sweep of five hyperparameters', () => {
+  const SWEEPS = currentTier() === 'quick' ? 40 : 200
+
   function sweep(seed: number, trials: number, effectOf: (random: Random) => (x: number) => number) {
     const random = new Random(seed, trials)
     const effect = effectOf(random)
@@ -76,10 +79,10 @@ describe('a sweep of five hyperparameters', () => {
   it.each(Object.keys(EFFECTS).flatMap((shape) => [[shape, 10, 0.95] as const, [shape, 14, 0.99] as const]))(
     'lists a %s one first, with %i trials',
     (shape, trials, share) => {
-      const firsts = range(200).filter(
+      const firsts = range(SWEEPS).filter(
         (seed) => sweep(seed, trials, EFFECTS[shape]!).params[0]!.name === 'lr',
       )
-      expect(firsts.length / 200).toBeGreaterThanOrEqual(share)
+      expect(firsts.length / SWEEPS).toBeGreaterThanOrEqual(share)
     },
   )
 
@@ -88,14 +91,14 @@ describe('a sweep of five hyperparameters', () => {
     (trials) => {
       const sweeps = range(400).map((seed) => sweep(seed, trials, (random) => () => random.next()).params)
       expect(sweeps.filter((params) => params.some((one) => one.isSignificant)).length).toBeLessThanOrEqual(
-        20,
+        sweeps.length / 20,
       )
       expect(sweeps.flat().filter((one) => !one.isSignificant && one.bestValues.length > 0)).toEqual([])
     },
   )
 
   it('keeps the selected trials when another one moves the axes', () => {
-    for (const seed of range(100)) {
+    for (const seed of range(SWEEPS / 2)) {
       const random = new Random(seed, 2)
       const before = sweep(seed, 8, EFFECTS['monotonic']!)
       const axis = random.pick([before.target, ...before.params])

@@ -6,10 +6,11 @@ import type { MetricsUpdate } from '../../lib/artifact/types.ts'
 import { VersionValues } from '../../lib/query/versions/version-values.ts'
 import { Kind } from '../../lib/record/index.ts'
 import { columnsOf } from '../../lib/ui/artifacts/core-versions.ts'
+import { currentTier } from '../setup/tiers.js'
 import { Random } from '../sim/random.ts'
 import { launchOf, newDesk } from '../state/resume-desk.ts'
 
-it.each(Array.from({ length: 80 }, (_, seed) => seed))(
+it.each(Array.from({ length: currentTier() === 'quick' ? 20 : 80 }, (_, seed) => seed))(
   'a version has the values of its weights (seed %i)',
   (seed) => {
     const random = new Random(seed, 1)
