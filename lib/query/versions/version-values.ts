@@ -13,6 +13,7 @@ import {
   SLACK,
   Trace,
   trainingOf,
+  type Counter,
   type Standing,
 } from './core-counters.ts'
 import { compare } from './core-step-metrics.ts'
@@ -84,10 +85,8 @@ export class VersionValues {
   /** The families whose counter the step is not on, each with the step of its value; null if it has none. */
   #offCounter(name: string, by: Moment, step: number): Map<Family, Latest> {
     const { families } = this.#state.inside().metrics
-    const counters = countersOf(
-      families.values().filter(({ role }) => role === by.member.launch?.role),
-      by,
-    )
+    const ofRole = families.values().filter(({ role }) => role === by.member.launch?.role)
+    const counters = this.#withLateEvaluations(countersOf(ofRole, by), by)
     const [only, second] = counters
     const isPlain = only !== undefined && only.top <= SLACK * (step + 1) && step <= only.top + 1
     if (only === undefined || (second === undefined && isPlain)) return new Map()
@@ -110,6 +109,25 @@ export class VersionValues {
     const training = { trace, position, resumed }
     if (own === undefined && this.#maySaveFirst(name, by, training)) return none
     return new Map(others.flatMap((one) => this.#latest(one, by, training)))
+  }
+
+  /** An evaluation of versions that were saved long ago lags like a slower counter, but has their steps. */
+  #withLateEvaluations(counters: Counter[], by: Moment): Counter[] {
+    const fastest = counters.findLast((one) => !one.isAutomatic)
+    if (fastest === undefined) return counters
+    const { saves } = this.#state.savedSteps
+    const late = counters.filter((counter) => {
+      const { top } = counter
+      const save = saves.get(top)?.find((one) => one.by?.member.launch === by.member.launch)?.by
+      // The first epoch has the number of an initial checkpoint.
+      if (save === undefined || counter.isAutomatic || top <= 1 || counter === fastest) return false
+      const before = new Trace(counter.families, by).floor(top - 1)
+      if (before >= 0 && !saves.has(before)) return false
+      const position = this.#positionAt(new Trace(fastest.families, save), save, top)
+      return position >= 0 && position <= SLACK * (top + 1)
+    })
+    const families = [fastest, ...late].flatMap((one) => one.families)
+    return counters.flatMap((one) => (late.includes(one) ? [] : one === fastest ? { ...one, families } : one))
   }
 
   #savesOf(name: string, { member }: Moment): { at: number; by: Moment }[] {
